@@ -31,7 +31,7 @@ func (w *Worker) endWatchOfSecrets(ctx context.Context, failed bool) error {
 		}
 	}
 	err := w.Session.Retry(ctx, func() error { return set.EndWatch(ctx, w.Session.Remote, failed) })
-	if err == nil && failed && len(w.Record.Plan().RotatedSecrets()) > 0 {
+	if err == nil && failed && len(w.Record.Plan().Secrets.Rotated) > 0 {
 		return w.secrets.recordRotation(ctx, nil)
 	}
 	return err
@@ -39,6 +39,6 @@ func (w *Worker) endWatchOfSecrets(ctx context.Context, failed bool) error {
 
 // recordRotation adds a [host.ForSecrets] line to the host's history.
 func (s *secrets) recordRotation(ctx context.Context, names []string) error {
-	line := s.Record.Plan().RotationChange(s.ID, names).JSON()
+	line := s.Record.Plan().Secrets.HistoryEntry(s.ID, names).JSON()
 	return s.Session.Retry(ctx, func() error { return activate.RecordKept(ctx, s.Session.Remote, line) })
 }

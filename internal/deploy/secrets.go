@@ -72,15 +72,15 @@ func (s *secrets) place(ctx context.Context) {
 		return
 	}
 	p := s.Record.Plan()
-	if p.RestoresSecrets() {
+	if p.Secrets.Restores {
 		s.notePlaced(ctx, nil, s.restore(ctx, p.ToRun()))
 	}
 	switch {
 	case s.Record.End() != nil:
-	case p.RollsBackLive():
+	case p.Secrets.LiveRollback:
 		s.refill(ctx)
 	default:
-		s.files.Terms.Spared = p.SparedSecrets()
+		s.files.Terms.Spared = p.Secrets.Spared
 		if names := s.due(false); len(names) > 0 {
 			s.notePlaced(ctx, names, s.write(ctx, names, ""))
 		}
@@ -94,8 +94,8 @@ func (s *secrets) refill(ctx context.Context) {
 	node.Secrets = map[string]nodemap.Secret{}
 	values := s.tools.Vault
 	var unread record.Unread
-	if p.RefillsSecrets() {
-		for _, name := range p.LostSecrets() {
+	if p.Secrets.Refills {
+		for _, name := range p.Secrets.Lost {
 			values = s.tools.Vault.Rest()
 			secret := p.Node.Secrets[name]
 			if _, err := values.Get(secret.Source); err != nil {
@@ -155,7 +155,7 @@ func (s *secrets) write(ctx context.Context, names []string, since string) error
 // placeLate writes the secrets that have waited for the activation.
 func (s *secrets) placeLate(ctx context.Context) error {
 	names := s.due(true)
-	if len(names) == 0 || s.Record.Plan().RollsBackLive() {
+	if len(names) == 0 || s.Record.Plan().Secrets.LiveRollback {
 		return nil
 	}
 	err := s.write(ctx, names, s.Record.Plan().Host.Running)
@@ -184,7 +184,7 @@ func (s *secrets) Restart(ctx context.Context) {
 	how.SecondStarts = s.Record.System().SecondStarts()
 	var restart verdict.Renewed
 	err := ctx.Err()
-	if err == nil && s.Record.Phase() == job.Restart && s.Record.Plan().SecretsDue {
+	if err == nil && s.Record.Phase() == job.Restart && s.Record.Plan().Secrets.Due {
 		err = s.placeLate(ctx)
 	}
 	var guard activate.Run
@@ -309,19 +309,19 @@ func (s *secrets) cleanUp(ctx context.Context) {
 		compare()
 	case record.Forget:
 		terms := &s.files.Terms
-		terms.Origin = p.SecretsStamp(time.Now())
+		terms.Origin = p.Secrets.NewRecord(time.Now())
 		terms.OldSystem = p.Host.Running
 		if s.Record.Secrets().KeptForWatch() {
 			terms.Watch = s.ID
 		}
-		if p.RestoresSecrets() {
+		if p.Secrets.Restores {
 			s.Note("the next rollback restarts the units with the old secrets again", s.tidy(ctx, true))
 		} else if err := s.tidy(ctx, false); err != nil {
 			kept := record.SecretsKept{Failure: s.Fail(ctx, err), Foreign: placement.Foreign(err)}
 			if s.Record.Add(kept) && !kept.Foreign && !terms.KeepsExtra() && len(s.Record.Plan().Node.Secrets) > 0 {
 				compare() // the script may have failed before its comparison
 			}
-		} else if names := p.RotatedSecrets(); len(names) > 0 {
+		} else if names := p.Secrets.Rotated; len(names) > 0 {
 			s.Note("the host could not record the change of its secrets, so a rollback would undo the deploy before it", s.recordRotation(ctx, names))
 		}
 	case record.PlaceAgain:

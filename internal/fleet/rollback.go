@@ -154,8 +154,8 @@ func describeTarget(w *deploy.Worker) string {
 		return "will be left alone: " + p.End.Reason.FirstLine().Whole()
 	case p.DescribeTarget() == "":
 		return "will stay as it is"
-	case p.AsWanted != "" && p.RestoresSecrets():
-		return "will keep its system, and get back " + p.DescribeOldSecrets()
+	case p.AsWanted != "" && p.Secrets.Restores:
+		return "will keep its system, and get back " + p.Secrets.DescribeOld()
 	case p.AsWanted != "":
 		return "will stay on " + p.DescribeTarget()
 	case !p.Goal.ChangesHosts():

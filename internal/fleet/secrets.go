@@ -22,8 +22,8 @@ func (r *Run) ExemptRepairs(ctx context.Context, flags rollout.Policy) {
 	changes := false
 	for t, w := range r.readTargets(ctx, nodes, true) {
 		p := w.Record.Plan()
-		t.isRepair = p.SecretsDue && !p.ChangesSecrets() && !p.Takes(job.Wait)
-		changes = changes || p.ChangesSecrets() || p.Takes(job.Wait)
+		t.isRepair = p.Secrets.Due && !p.Secrets.ExceedsRepair && !p.Takes(job.Wait)
+		changes = changes || p.Secrets.ExceedsRepair || p.Takes(job.Wait)
 	}
 	if !changes && ctx.Err() == nil {
 		own := &r.fleet.Rollout

@@ -32,7 +32,7 @@ func TestWhatAFailureRestores(t *testing.T) {
 }
 
 func TestRollbackWithKeptSecrets(t *testing.T) {
-	restores := question("restores the old secrets", (*job.Plan).RestoresSecrets)
+	restores := question("restores the old secrets", func(p *job.Plan) bool { return p.Secrets.Restores })
 	situations{
 		"a rotation has failed":              {rollback, restores(true), goesTo(4), says("secrets from before"), says("keeps the system")},
 		"a system has failed with them":      {rollback, failedSwitch(4, 5), restores(true), goesTo(4)},

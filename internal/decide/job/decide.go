@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -63,7 +64,7 @@ type Plan struct {
 	// their guards hold.
 	Work          steps.Work
 	Before, After []nodemap.Step
-	SecretsDue    bool
+	Secrets       secrets.Plan
 	Phases        []Phase
 
 	// Detail and Notes describe the host for the operator.
@@ -109,7 +110,7 @@ func Decide(j Job, k Known) *Plan {
 		p.AsWanted = ""
 	}
 	p.Work = p.work()
-	p.SecretsDue = p.PlacesSecrets() && (p.Needs(verdict.ActSecrets) || p.Force && len(p.Node.Secrets) > 0) || p.RestoresSecrets() || p.RefillsSecrets()
+	p.Secrets = secrets.Decide(p.secretsInputs())
 	if p.HasSteps() {
 		node := p.withDueBackups(p.withRedone())
 		p.Before = steps.Due(node, steps.Before, p.Work, p.Steps)
@@ -175,7 +176,7 @@ func (p *Plan) admit() *verdict.Decision {
 			p.note(verdict.PendingReturn(h))
 		}
 	}
-	p.note(p.sharedSecretsNote())
+	p.note(p.Secrets.SharedNote())
 	end := p.firstRefusal(planRefusals)
 	if end == nil || end.Cause.Kind != cause.Frozen {
 		p.note(p.freezeNote())
@@ -183,20 +184,20 @@ func (p *Plan) admit() *verdict.Decision {
 	switch {
 	case end != nil:
 		return end
-	case p.Goal == GoalSecrets && p.SecretsDue:
-		p.Detail = p.describeSecrets()
-		p.note(p.undrainedNote())
+	case p.Goal == GoalSecrets && p.Secrets.Due:
+		p.Detail = p.Secrets.Describe()
+		p.note(p.Secrets.UndrainedNote(p.Before))
 		return nil
 	case p.Goal == GoalSecrets:
 		p.Detail = "the secrets are up to date"
 		return ends(verdict.Unchanged, "")
 	}
 	p.note(p.rollbackNotes()...)
-	p.note(p.lostSecretsNote(), p.undrainedNote())
+	p.note(p.Secrets.MissingNote(), p.Secrets.UndrainedNote(p.Before))
 	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), p.unprotectedNote(), p.bootNote(), p.keepDaysNote())
 	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
-		if p.SecretsDue || p.AsWanted == "" || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them
+		if p.Secrets.Due || p.AsWanted == "" || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them
 			what = "failed before this deploy: "
 		}
 		p.note(what + strings.Join(h.FailedUnits, ", "))
@@ -213,8 +214,8 @@ func (p *Plan) admit() *verdict.Decision {
 		p.note(p.RebootAdvice(h))
 	}
 	switch {
-	case p.SecretsDue:
-		p.Detail += ", but " + p.describeSecrets()
+	case p.Secrets.Due:
+		p.Detail += ", but " + p.Secrets.Describe()
 	case p.StaleDue():
 		p.Detail += ", but has stale services"
 	case len(p.Before)+len(p.After) == 0 && !p.maintainsBoot():

@@ -109,30 +109,6 @@ func TestHostWarnings(t *testing.T) {
 	}
 }
 
-func TestSecretsMoved(t *testing.T) {
-	as := func(state host.SecretState) []report.PlannedSecret {
-		if state == host.SecretSame {
-			return nil
-		}
-		return []report.PlannedSecret{{Secret: host.Secret{Name: "db", State: state}}}
-	}
-	for _, tt := range []struct {
-		then, now host.SecretState
-		moved     bool
-	}{
-		{host.SecretMissing, host.SecretSame, false},
-		{host.SecretMissing, host.SecretUnproven, false},
-		{host.SecretChanged, host.SecretUnproven, false},
-		{host.SecretSame, host.SecretUnproven, true},
-		{host.SecretLate, host.SecretUnproven, true},
-		{host.SecretMissing, host.SecretChanged, true},
-	} {
-		if got := secretsMoved(as(tt.then), as(tt.now)); (got != "") != tt.moved {
-			t.Errorf("%s, then %s: %q", tt.then, tt.now, got)
-		}
-	}
-}
-
 func TestWentBackIsNewsUntilTheNextActivation(t *testing.T) {
 	var h host.Host
 	h.Running = "/old"
@@ -227,7 +203,7 @@ func TestRollbackOfSecretsNeedsAnActivation(t *testing.T) {
 // Old secrets that were kept for the running system come back to it, whatever the profile has.
 func TestOnlySecretsGoBackAfterATest(t *testing.T) {
 	p := decide(Options{}, usable(func(h *host.Host) { h.Running, h.Profile, h.BootEntry, h.Loader = newSystem, "/old", "/old", "grub" }))
-	if !p.OnlySecretsGoBack(newSystem) || p.OnlySecretsGoBack("/old") {
-		t.Errorf("kept for the running system: %v; for the profile's: %v", p.OnlySecretsGoBack(newSystem), p.OnlySecretsGoBack("/old"))
+	if !p.Secrets.RollBackAlone(newSystem) || p.Secrets.RollBackAlone("/old") {
+		t.Errorf("kept for the running system: %v; for the profile's: %v", p.Secrets.RollBackAlone(newSystem), p.Secrets.RollBackAlone("/old"))
 	}
 }

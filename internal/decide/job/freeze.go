@@ -50,7 +50,7 @@ func describeFreeze(freeze *host.Freeze) string { return "the host was " + freez
 // changesFrozenHost refuses a deploy whose probe shows that it would change a frozen host. Whether the steps of an up-to-date host
 // would act is only known after their checks; see [Plan.Unmet].
 func (p *Plan) changesFrozenHost() *verdict.Decision {
-	if p.AsWanted != "" && !p.SecretsDue && !p.StaleDue() && !p.maintainsBoot() {
+	if p.AsWanted != "" && !p.Secrets.Due && !p.StaleDue() && !p.maintainsBoot() {
 		return nil
 	}
 	return p.FreezeRefusal()

@@ -54,6 +54,6 @@ func (p *Plan) beginsWithLogin(guard host.Guard) bool {
 		return false
 	}
 	timer := p.Host.WayBack(guard.ID)
-	finishesRotation := p.SecretsDue && p.Takes(Restart) && timer != nil && timer.System == p.Host.Running
+	finishesRotation := p.Secrets.Due && p.Takes(Restart) && timer != nil && timer.System == p.Host.Running
 	return finishesRotation || (p.Takes(Switch) && p.Needs(verdict.ActActivate))
 }

@@ -14,7 +14,7 @@ func TestWhichGuardsADeployClears(t *testing.T) {
 		p.Phases, p.Differences = []Phase{Switch}, []verdict.Difference{{Kind: verdict.RunsAnother}}
 	}
 	rotates := func(p *Plan) {
-		p.Phases, p.SecretsDue, p.Host.Running = []Phase{Restart}, true, "/same"
+		p.Phases, p.Secrets.Due, p.Host.Running = []Phase{Restart}, true, "/same"
 		p.Host.Runs = []host.Run{{ID: "a", Name: "back", System: "/same"}}
 	}
 	locked := func(p *Plan) { p.Host.Hold = &host.Hold{Run: "b"} }

@@ -33,7 +33,7 @@ func (p *Plan) Awaited() (what string, limit time.Duration) {
 	h, budget := p.Host, time.Duration(p.Limits.LockAttempts)*p.Limits.LockInterval
 	activation := slices.IndexFunc(h.Runs, func(r host.Run) bool { return r.Name == host.Activating && r.State == "running" })
 	switch {
-	case p.Holds || p.Goal == GoalVisit || !p.Goal.ChangesHosts() || p.hasNoSecretsToPlace():
+	case p.Holds || p.Goal == GoalVisit || !p.Goal.ChangesHosts() || p.hasNoSecretsToPlace(p.Host):
 	case p.Preceded:
 		return "another deploy", budget
 	case p.End != nil && (p.End.Verdict == verdict.Unusable || p.End.Verdict == verdict.Stale): // no wait mends that
@@ -81,5 +81,5 @@ func (p *Plan) HoldsByActivation(phase Phase) bool {
 // EndsWith reports whether nothing is left to write after the phase, if that makes a good boot entry.
 func (p *Plan) EndsWith(phase Phase) bool {
 	return phase == Finalize && phase == p.Phases[len(p.Phases)-1] && !p.Nested &&
-		!p.HasSteps() && len(p.Host.OpenSteps) == 0 && !p.SecretsDue
+		!p.HasSteps() && len(p.Host.OpenSteps) == 0 && !p.Secrets.Due
 }

@@ -25,7 +25,7 @@ func TestTheMapThatDeclaresALostSecret(t *testing.T) {
 }
 
 func TestRefillingASecretIsNoChange(t *testing.T) {
-	changes := question("changes secrets", (*job.Plan).ChangesSecrets)
+	changes := question("changes secrets", func(p *job.Plan) bool { return p.Secrets.ExceedsRepair })
 	situations{
 		"it is up to date":        {passwordIs(host.SecretSame), changes(false)},
 		"it is missing":           {passwordIs(host.SecretMissing), changes(false)},

@@ -24,8 +24,8 @@ type RecordUpdate struct {
 // ComparedRecords are those whose [Lineage] the plan needs.
 func (p *Plan) ComparedRecords() []host.Origin {
 	all := slices.Concat(p.Replaces(), p.keptRecords(), p.profileRecords(false), p.profileRecords(true))
-	if secrets := p.secretsOrigin(); secrets.Deployed != nil {
-		all = append(all, secrets)
+	if theirs := p.Secrets.TheirRecord; theirs != nil {
+		all = append(all, host.Origin{System: SecretsLineage, Deployed: theirs})
 	}
 	return all
 }
@@ -53,16 +53,6 @@ func (p *Plan) SystemStamp(now time.Time) string {
 	return p.Stamp(now)
 }
 
-// findsOwnSecrets reports whether the probe shows that the secrets in our flake are the recorded ones. A lost one shows nothing.
-func (p *Plan) findsOwnSecrets() bool {
-	isLost := func(name string) bool {
-		facts := p.Host.SecretFacts
-		return p.Node.Secrets[name].InFlake() && (facts.Origin == nil || slices.Contains(facts.Declared, name))
-	}
-	compared := p.PlacesSecrets() && len(p.Node.LeftOut) == 0
-	return compared && len(p.versionedSecrets()) == 0 && !slices.ContainsFunc(p.secretsIn(host.SecretMissing), isLost)
-}
-
 // RecordUpdates are what the host is to remember if the deploy succeeds. There are none while its records are current.
 func (p *Plan) RecordUpdates(now time.Time) (all []RecordUpdate) {
 	match := func(kind string, theirs host.Origin, s *host.Stamp) {
@@ -72,11 +62,9 @@ func (p *Plan) RecordUpdates(now time.Time) (all []RecordUpdate) {
 		}
 		all = append(all, u)
 	}
-	// Until the secrets have a record of their own, that of the system protects them too.
-	hasSecretsRecord := p.Host.SecretFacts.Origin != nil
-	risksSecrets := !hasSecretsRecord && len(p.Node.Secrets) > 0 && !p.findsOwnSecrets()
 	for _, theirs := range slices.Concat(p.keptRecords(), p.profileRecords(true)) {
-		if verdict.MatchesDeploy(p.replacement(theirs)) && (!risksSecrets || theirs.Profile != "") {
+		risksSecrets := p.Secrets.ReliesOnSystemRecord && theirs.Profile == ""
+		if verdict.MatchesDeploy(p.replacement(theirs)) && !risksSecrets {
 			match("deployed", theirs, theirs.Deployed)
 		}
 		if verdict.MatchesRollback(p.replacement(theirs)) {
@@ -86,19 +74,11 @@ func (p *Plan) RecordUpdates(now time.Time) (all []RecordUpdate) {
 			all = append(all, RecordUpdate{Kind: "deployed", System: theirs.System, Time: theirs.Deployed.Time, Line: line})
 		}
 	}
-	theirs := p.secretsOrigin()
-	if !hasSecretsRecord || theirs.Deployed == nil {
-		return all
+	if p.Secrets.AddsMatch {
+		match(SecretsLineage, host.Origin{System: SecretsLineage}, p.Secrets.TheirRecord)
 	}
-	if p.Settings.Overwrites() && p.behindOnSecrets() && len(p.Node.LeftOut) == 0 {
-		return append(all, RecordUpdate{Kind: SecretsLineage, Time: theirs.Deployed.Time, Line: p.secretsRecord(now), Replaces: true})
-	}
-	if p.findsOwnSecrets() && verdict.MatchesDeploy(p.replacement(theirs)) {
-		match(SecretsLineage, theirs, theirs.Deployed)
-	}
-	hasNewRecord := p.SecretsDue && p.SecretsStamp(now) != ""
-	if line := host.CiphertextsLine(p.nextCiphertexts()); !hasNewRecord && line != host.CiphertextsLine(p.Host.SecretFacts.Ciphertexts) {
-		all = append(all, RecordUpdate{Kind: SecretsLineage, Time: theirs.Deployed.Time, Line: line})
+	if update := p.Secrets.RecordUpdate(now); update != nil {
+		all = append(all, RecordUpdate{Kind: SecretsLineage, Time: p.Secrets.TheirRecord.Time, Line: update.Line, Replaces: update.Replaces})
 	}
 	return all
 }

@@ -90,7 +90,7 @@ func (p *Plan) phases() []Phase {
 	}
 	changes, reboots := p.Work != steps.Nothing, p.Reboot.IsDue()
 	supplies := changes || p.Copies() && len(p.Before)+len(p.After) > 0
-	secrets := p.SecretsDue && (!reboots || p.Activates) // a reboot would empty their folder
+	secrets := p.Secrets.Due && (!reboots || p.Activates) // a reboot would empty their folder
 	stepsComeLast := p.Policy.StepsFollowBootEntry
 	reviewsLate := reboots || p.Node.NoSystem
 
@@ -99,7 +99,7 @@ func (p *Plan) phases() []Phase {
 	add(Build, supplies && p.BuildsOnHost)
 	add(DryActivate, p.Goal == GoalDryActivate)
 	add(OldTrial, p.clearsTrial())
-	add(Secrets, secrets || p.SecretsDue && p.Node.HasLastingSecrets())
+	add(Secrets, secrets || p.Secrets.Due && p.Node.HasLastingSecrets())
 	add(Before, true)
 	all = append(all, p.profilePhases(FirstProfiles)...)
 	add(Switch, p.SystemDue && p.Activates)
@@ -134,7 +134,7 @@ func (p *Plan) Actions() []verdict.Action {
 		}
 	}
 	add(verdict.ActCopy, p.Takes(Copy) && (p.Needs(verdict.ActCopy) || p.Policy.Supplies && len(p.DueProfiles()) > 0))
-	add(verdict.ActSecrets, p.SecretsDue && (p.Needs(verdict.ActSecrets) || p.AsWanted != "" || p.Policy.RestoresSecrets))
+	add(verdict.ActSecrets, p.Secrets.Due && (p.Needs(verdict.ActSecrets) || p.AsWanted != "" || p.Policy.RestoresSecrets))
 	add(verdict.ActActivate, p.Takes(Switch) && p.Needs(verdict.ActActivate))
 	add(verdict.ActProfiles, p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	add(verdict.ActSteps, (p.Takes(After) || p.Takes(AfterRollback)) && p.Needs(verdict.ActSteps))

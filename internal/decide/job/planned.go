@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -30,7 +29,7 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 		return d.Kind == verdict.EntryUnreadable
 	})
 	if goesOn {
-		out.Steps, out.Secrets, out.GoesBack = p.Foreseen(), p.changedSecrets(), p.wayBack()
+		out.Steps, out.Secrets, out.GoesBack = p.Foreseen(), p.Secrets.Changes, p.wayBack()
 	}
 }
 
@@ -92,13 +91,13 @@ func (p *Plan) movedSincePlan() message.Text {
 		return nil
 	}
 	planned, ok := p.Planned[p.Node.Name]
-	switch secrets := secretsMoved(planned.Secrets, p.changedSecrets()); {
+	switch moved := p.Secrets.MovedSince(planned.Secrets); {
 	case !ok:
 		return message.Of("the node is not in the plan")
 	case planned.Now == nil:
 		return message.Of("the plan has not seen this host: "+string(planned.Verdict), planned.Reason.After(": "))
-	case secrets != "":
-		return message.Of(secrets)
+	case len(moved) > 0:
+		return message.Of(moved.String())
 	case p.Rollback != nil && p.Destination.System != planned.Wanted:
 		return message.Of(fmt.Sprintf("it would roll back to %s (in the plan: %s)", cmp.Or(p.Destination.System, "no generation"), planned.Wanted))
 	case p.Rollback != nil && len(planned.Profiles) == 1 && p.profileRollback(p.Host.ProfileNamed(planned.Profiles[0].Name)).to.System != planned.Profiles[0].Wanted:
@@ -117,22 +116,4 @@ func (p *Plan) movedSincePlan() message.Text {
 		then.Running = p.Host.Running
 	}
 	return message.Of(verdict.Moved(then, p.Host))
-}
-
-// secretsMoved says which secrets of the host differ in another way than in the plan. Those that are as wanted by now stay.
-func secretsMoved(then, now []report.PlannedSecret) string {
-	was := map[string]host.SecretState{}
-	for _, s := range then {
-		was[s.Name] = s.State
-	}
-	var moved []string
-	for _, s := range now {
-		state := cmp.Or(was[s.Name], host.SecretSame)
-		// A failed apply of this plan leaves such a secret, and the plan has shown the restarts that it needs.
-		retried := s.State == host.SecretUnproven && (state == host.SecretMissing || state == host.SecretChanged)
-		if state != s.State && !retried {
-			moved = append(moved, fmt.Sprintf("the secret %s is %s (in the plan: %s)", s.Name, s.State, state))
-		}
-	}
-	return strings.Join(moved, "; ")
 }

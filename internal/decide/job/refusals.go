@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -32,16 +33,25 @@ var hostRefusals = []refusal{
 var planRefusals = []refusal{
 	{check: (*Plan).namesake},
 	{check: (*Plan).changesFrozenHost},
-	{check: (*Plan).keepsBadSecrets},
+	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.UselessRollback })},
 	{check: (*Plan).overwrites},
-	{check: (*Plan).overwritesSecrets},
+	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.Overwrite })},
 	{check: (*Plan).admitProfiles, except: []Goal{GoalSecrets}},
 	{check: (*Plan).missingSpecialisation},
 	{check: (*Plan).otherPlatform},
-	{check: (*Plan).lacksSecrets},
+	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.Supply })},
 	{check: (*Plan).needsReboot},
 	{check: (*Plan).unprotectedReboot},
 	{check: (*Plan).lacksBootRoom},
+}
+
+// secretsCheck makes a row of a check that package secrets has made. Its notes count only if no earlier row has refused.
+func secretsCheck(choose func(*secrets.Plan) secrets.Check) func(*Plan) *verdict.Decision {
+	return func(p *Plan) *verdict.Decision {
+		check := choose(&p.Secrets)
+		p.Notes = append(p.Notes, check.Notes...)
+		return check.Refusal
+	}
 }
 
 func (p *Plan) firstRefusal(table []refusal) *verdict.Decision {
@@ -74,7 +84,7 @@ func (p *Plan) unfitForSecrets() *verdict.Decision {
 	case p.Goal != GoalSecrets || p.Node.NoSystem:
 	case err != nil:
 		return ends(verdict.Unusable, "the host runs no NixOS system: "+err.Error())
-	case verdict.UnderWay(p.Host) && !p.hasNoSecretsToPlace():
+	case verdict.UnderWay(p.Host) && !p.hasNoSecretsToPlace(p.Host):
 		return ends(verdict.Locked, "another deploy of this host is under way")
 	}
 	return nil

@@ -250,7 +250,7 @@ func (p *Plan) rollbackNotes() (notes []string) {
 		return p.rejectedNotes()
 	case p.UndoesRun():
 		notes = p.undoNotes()
-	case p.RestoresSecrets() && p.AsWanted != "":
+	case p.Secrets.Restores && p.AsWanted != "":
 		notes = []string{"the last deploy changed only secrets, so the rollback keeps the system"}
 	default:
 		notes = p.rollback().notes(p.Goal)

@@ -43,9 +43,9 @@ func TestSecretsOfAColleague(t *testing.T) {
 		w.Host.SecretFacts = host.SecretFacts{}
 	}
 	alone := goal(job.GoalSecrets)
-	spares := question("spared", func(p *job.Plan) string { return strings.Join(p.SparedSecrets(), " ") })
-	stamps := question("leaves a record", func(p *job.Plan) bool { return p.SecretsStamp(today) != "" })
-	rotates := question("rotated", func(p *job.Plan) string { return strings.Join(p.RotatedSecrets(), " ") })
+	spares := question("spared", func(p *job.Plan) string { return strings.Join(p.Secrets.Spared, " ") })
+	stamps := question("leaves a record", func(p *job.Plan) bool { return p.Secrets.NewRecord(today) != "" })
+	rotates := question("rotated", func(p *job.Plan) string { return strings.Join(p.Secrets.Rotated, " ") })
 	situations{
 		"what a rollback stops at":  {pulled, replaces, removes, fills, renews, secret("e", age, host.SecretMissing), rotates("a b e")},
 		"a file counts too":         {secret("a", nodemap.Source{File: "/a"}, host.SecretChanged), rotates("a")},
@@ -61,7 +61,7 @@ func TestSecretsOfAColleague(t *testing.T) {
 			w.Host.SecretFacts.Ciphertexts = []host.Ciphertext{{Secret: "e", Digest: "leaked", ReplacedBy: host.Deployer{User: "ann"}}}
 		}, refused("the value of e that ann")},
 		"a removal is remembered": {pulled, removes, func(w *world) { w.Host.SecretFacts.Ciphertexts = []host.Ciphertext{{Secret: "b", Digest: "leaked"}} },
-			question("it counts as replaced", func(p *job.Plan) bool { return strings.Contains(p.SecretsStamp(today), `"leaked","replacedBy"`) })(true)},
+			question("it counts as replaced", func(p *job.Plan) bool { return strings.Contains(p.Secrets.NewRecord(today), `"leaked","replacedBy"`) })(true)},
 		"a removal":                   {alone, removes, refused("remove b,")},
 		"after an earlier release":    {earlierRelease, removes, refused("remove b,")},
 		"after a pull":                {pulled, replaces, removes, goesOn, noNotes, stamps(true)},
@@ -92,7 +92,7 @@ func TestRollbackToASystemWithoutItsSecret(t *testing.T) {
 	present := func(w *world) { w.Host.SecretFacts.Uses[0].Missing = false }
 	idle := func(w *world) { w.Host.SecretFacts.Uses[0].Idle = true }
 	byModule := func(w *world) { w.Host.ChosenNeeds = host.Needs{All: []string{"token"}, Missing: []string{"token"}} }
-	refills := question("refills", (*job.Plan).RefillsSecrets)
+	refills := question("refills", func(p *job.Plan) bool { return p.Secrets.Refills })
 	situations{
 		"an earlier try has placed it": {present, func(w *world) { w.Host.SecretFacts.UnfinishedRefill = true }, refills(true)},
 		"its service has failed":       {down, func(w *world) { w.Host.FailedUnits = []string{"app.service"} }, goesOn, refills(true)},

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -37,11 +36,11 @@ func (p *Plan) RestartRefuge() string {
 	switch {
 	case !p.CanHaveGuard() || !p.Policy.KeepsOldSecrets || p.Node.NoSystem:
 		return ""
-	case p.BringsMajorUpgrade() && !p.SecretsDue: // a killed run must not undo it for restarts that can spare our connection
+	case p.BringsMajorUpgrade() && !p.Secrets.Due: // a killed run must not undo it for restarts that can spare our connection
 		return ""
 	case p.Takes(Switch) && p.Needs(verdict.ActActivate) && p.OldSystem() != "":
 		return p.OldSystem()
-	case p.SecretsDue:
+	case p.Secrets.Due:
 		return p.Host.Running
 	}
 	return ""
@@ -62,17 +61,12 @@ func (p *Plan) SharersOfChangedSecrets(now host.Host) (units []string) {
 		return known[unit].Triggered && !slices.Contains(known[unit].WantedBy, "multi-user.target")
 	}
 	for name, secret := range p.Node.Secrets {
-		isReplaced := p.SecretsDue && slices.Contains(now.SecretFacts.Old, name) || p.changes(name)
+		isReplaced := p.Secrets.Due && slices.Contains(now.SecretFacts.Old, name) || p.Secrets.Touches(name)
 		if isReplaced && slices.ContainsFunc(secret.Restart, runs) {
 			units = append(units, slices.DeleteFunc(slices.Clone(secret.Restart), mayBeTimerJob)...)
 		}
 	}
 	return units
-}
-
-// changes reports whether the deploy writes or restores a secret.
-func (p *Plan) changes(secret string) bool {
-	return slices.ContainsFunc(p.changedSecrets(), func(s report.PlannedSecret) bool { return s.Name == secret })
 }
 
 // StaleDue reports whether the probe has already found services to restart.

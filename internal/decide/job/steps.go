@@ -63,7 +63,7 @@ func (p *Plan) withRedone() nodemap.Node {
 // builds and copies nothing for them. In a step of another deploy it leaves the checks to that one.
 func (p *Plan) HasSteps() bool {
 	if p.Goal == GoalSecrets {
-		return !p.NoSteps && !p.Nested && p.rotates() && len(p.Node.After) > 0
+		return !p.NoSteps && !p.Nested && p.Secrets.ReplacesValues && len(p.Node.After) > 0
 	}
 	return p.Job.HasSteps()
 }
@@ -73,7 +73,7 @@ func (p *Plan) HasSteps() bool {
 func (p *Plan) judgesSecrets(step nodemap.Step) bool {
 	seen := p.Steps[step.Name]
 	switch {
-	case step.Acts() || !p.rotates():
+	case step.Acts() || !p.Secrets.ReplacesValues:
 		return false
 	case step.GoBack && p.Goal != GoalSecrets:
 		return true

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -88,7 +89,7 @@ func (p *Plan) specialisationBeforeRun() *string {
 // undoNotes say what rollback --run doesn't have to restore, and what it can't.
 func (p *Plan) undoNotes() (notes []string) {
 	past := p.Rollback.Undo[p.Node.Name]
-	if p.AsWanted != "" && !p.SecretsDue && p.rollsBackSystem() {
+	if p.AsWanted != "" && !p.Secrets.Due && p.rollsBackSystem() {
 		notes = append(notes, "the host already has the system that it had before that run")
 	}
 	for _, r := range p.rollbacks() {
@@ -102,11 +103,11 @@ func (p *Plan) undoNotes() (notes []string) {
 		}
 	}
 	// The others belong to the system, as with sops-nix, and return with it.
-	others := p.Undeclared(past.Secrets)
+	others := secrets.Undeclared(p.Node, past.Secrets)
 	ours := slices.DeleteFunc(slices.Clone(past.Secrets), func(name string) bool {
-		return slices.Contains(others, name) || slices.Contains(p.LostSecrets(), name)
+		return slices.Contains(others, name) || slices.Contains(p.Secrets.Lost, name)
 	})
-	if len(ours) > 0 && !p.RestoresSecrets() {
+	if len(ours) > 0 && !p.Secrets.Restores {
 		notes = append(notes, "the host no longer has the old values of these secrets, so this rollback can't bring them back: "+report.Some(ours)+"; to change them, use deploy-ssh secrets")
 	}
 	return notes

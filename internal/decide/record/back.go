@@ -63,7 +63,7 @@ func (r Outcome) rollback(bySystem, bySecrets bool) (way Way) {
 	if bySystem {
 		way.Profiles = r.Profiles().returnable()
 	}
-	onlySecrets := p.Policy.KeepsOldSecrets && r.Secrets().OldKept() && r.Last().HasOldSecrets() && p.OnlySecretsGoBack(r.Last().OldSecrets)
+	onlySecrets := p.Policy.KeepsOldSecrets && r.Secrets().OldKept() && r.Last().HasOldSecrets() && p.Secrets.RollBackAlone(r.Last().OldSecrets)
 	switch {
 	case onlySecrets:
 		way.Secrets = bySecrets

@@ -48,14 +48,14 @@ func (r Outcome) changes() *report.Changes {
 			c.Secrets = append(c.Secrets, e.Names...)
 		}
 	}
-	if _, kept := last[SecretsKept](r.Record); r.plan.SecretsDue && !r.plan.RestoresSecrets() && !kept && len(r.plan.SparedSecrets()) == 0 {
+	if _, kept := last[SecretsKept](r.Record); r.plan.Secrets.Due && !r.plan.Secrets.Restores && !kept && len(r.plan.Secrets.Spared) == 0 {
 		for _, secret := range r.plan.Host.Secrets {
 			if secret.State == host.SecretExtra {
 				c.RemovedSecrets = append(c.RemovedSecrets, secret.Name)
 			}
 		}
 	}
-	if r.plan.RestoresSecrets() {
+	if r.plan.Secrets.Restores {
 		c.Secrets = append(c.Secrets, r.plan.Host.SecretFacts.Old...)
 	}
 	c.Restarted = notableUnits(c.Restarted, nil)

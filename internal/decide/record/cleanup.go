@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -56,8 +57,9 @@ func (r System) Rejection() *Rejection {
 type Needs struct{}
 
 func (Needs) assess(r *Record) finding {
-	switch p, why := r.plan, job.Lacking(r.Last().Needs.Missing); {
-	case why == "" || !r.End().Verdict.Good():
+	missing := r.Last().Needs.Missing
+	switch p, why := r.plan, secrets.Lacking(missing); {
+	case len(missing) == 0 || !r.End().Verdict.Good():
 		return finding{}
 	case p.NoSecrets || !p.MakesRun() && p.Goal != job.GoalSecrets:
 		return Note(why).assess(r)

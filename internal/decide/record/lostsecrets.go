@@ -14,19 +14,19 @@ import (
 type Unread []string
 
 func (e Unread) assess(r *Record) finding {
-	return Note("these secrets stay missing, because they can't be read or placed: " + r.plan.DescribeNeeds(e)).assess(r)
+	return Note("these secrets stay missing, because they can't be read or placed: " + r.plan.Secrets.WithUnits(e)).assess(r)
 }
 
 // leftMissing are the secrets that a rollback has found missing and not placed.
 func (r Secrets) leftMissing() []string {
 	if r.job.NoSecrets {
-		return r.plan.LostSecrets()
+		return r.plan.Secrets.Lost
 	}
 	return lastOrZero[Unread](r.Record)
 }
 
 // Unsupplied are the units that need a secret which stays missing.
-func (r Secrets) Unsupplied() []string { return r.plan.UnitsNeeding(r.leftMissing()) }
+func (r Secrets) Unsupplied() []string { return r.plan.Secrets.UnitsNeeding(r.leftMissing()) }
 
 // Starved are the units that a rollback leaves down without their secrets.
 type Starved []string
@@ -55,8 +55,8 @@ func (e Starved) assess(r *Record) (f finding) {
 
 // refilledFor reports whether a rollback has placed the map's value of a secret that one of these units needs.
 func (r Secrets) refilledFor(units []string) bool {
-	users := r.plan.UnitsNeeding(lastOrZero[Placed](r.Record).Names)
-	return r.plan.RefillsSecrets() && slices.ContainsFunc(units, func(unit string) bool { return slices.Contains(users, unit) })
+	users := r.plan.Secrets.UnitsNeeding(lastOrZero[Placed](r.Record).Names)
+	return r.plan.Secrets.Refills && slices.ContainsFunc(units, func(unit string) bool { return slices.Contains(users, unit) })
 }
 
 // changedAlone names the secrets that a deploy has placed on a host that keeps its system.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -24,14 +25,14 @@ func (e Placed) assess(r *Record) (f finding) {
 	switch {
 	case r.Phase() == job.Reboot && len(e.Names) == 0:
 		return finding{marks: secretsProven} // the reboot has removed what nobody declares
-	case r.plan.RestoresSecrets() && e.Failure == nil && len(e.Names) == 0:
-		f.note("restored " + r.plan.DescribeOldSecrets())
+	case r.plan.Secrets.Restores && e.Failure == nil && len(e.Names) == 0:
+		f.note("restored " + r.plan.Secrets.DescribeOld())
 	case len(e.Names) == 0 && e.Failure == nil:
 		return f
 	case r.Phase() == job.Reboot: // [Rebooted] has a failure that lasts
 	case e.Failure == nil:
 		f.detail = "placed " + strings.Join(e.Names, ", ")
-		if r.plan.RefillsSecrets() {
+		if r.plan.Secrets.Refills {
 			f.note("the host had lost " + strings.Join(e.Names, ", ") + ", so it got the node map's current values; a rollback can't bring back older ones")
 		}
 	case r.Phase() == job.Restart: // [Restarted] has the failure
@@ -52,7 +53,7 @@ func (r Secrets) OldKept() bool {
 	return r.has(secretsWritten) || r.job.PlacesSecrets() && r.plan.Host.SecretsOpen
 }
 
-func (r Secrets) involved() bool { return r.has(secretsWritten) || r.plan.SecretsDue }
+func (r Secrets) involved() bool { return r.has(secretsWritten) || r.plan.Secrets.Due }
 func (r Secrets) proven() bool   { return r.at(secretsProven) > r.at(secretsWritten) }
 
 // probedSince reports whether the plan's host was read after this deploy had written secrets.
@@ -84,10 +85,10 @@ func (e Restarted) assess(r *Record) finding {
 	default:
 		return ends(verdict.Degraded, why.Text)
 	}
-	if r.plan.RollsBackLive() {
+	if r.plan.Secrets.LiveRollback {
 		e.After.Secrets = nil // they are not meant to be those of the map
 	}
-	spared := r.plan.SparedSecrets()
+	spared := r.plan.Secrets.Spared
 	e.After.Secrets = slices.DeleteFunc(slices.Clone(e.After.Secrets), func(s host.Secret) bool { return slices.Contains(spared, s.Name) })
 	e.Wanted = r.System().toRunNow()
 	e.Baseline = verdict.Since(r.Last())
@@ -104,7 +105,7 @@ func (e Restarted) assess(r *Record) finding {
 	e.OnlyStale = len(r.System().StaleToRestart()) > 0 && !r.Secrets().involved()
 	d := verdict.Renewal(e.Renewed)
 	which := "new"
-	if r.plan.RestoresSecrets() {
+	if r.plan.Secrets.Restores {
 		which = "old"
 	}
 	detail := "restarted with " + which + " secrets: "
@@ -148,23 +149,37 @@ const (
 // Cleanup says how to end what the deploy has begun with secrets.
 func (r Secrets) Cleanup() Cleanup {
 	p, v := r.plan, r.End().Verdict
-	wereUpToDate := !r.involved() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && !p.RollsBackLive()
+	wereUpToDate := !r.involved() && p.PlacesSecrets() && len(p.Node.Secrets) > 0 && !p.Secrets.LiveRollback
 	mayHaveChanged := len(r.Steps().Taken()) > 0 || r.System().HasStarted()
 	switch {
 	case r.System().rescuedByReboot() && p.PlacesSecrets() && p.Node.LosesSecrets():
 		return PlaceAgain
 	case v.Good() && wereUpToDate && mayHaveChanged:
 		return Compare
-	case !r.involved(), r.System().leftTrial(): // the reboot has removed the old ones
-	case p.Nested && p.Host.SecretsOpen: // the deploy that has started this one may still need the old ones
-	case v.Good() && r.proven():
+	}
+	switch r.ending().OldValues() {
+	case secrets.Forget:
 		return Forget
-	case r.Profiles().endedBehindTheSystem():
-	case p.RollsBackLive(): // the host keeps its notes for the next try
-	case happened[SecretsRejected](r.Record), (r.has(secretsWritten) || v.Is(verdict.Undone)) && steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen):
+	case secrets.Restore:
 		return Revert
 	}
 	return Leave
+}
+
+func (r Secrets) ending() secrets.Ending {
+	p, v := r.plan, r.End().Verdict
+	return secrets.Ending{
+		Verdict:             v,
+		Involved:            r.involved(),
+		Written:             r.has(secretsWritten),
+		Proven:              r.proven(),
+		Rejected:            happened[SecretsRejected](r.Record),
+		OnOldSystem:         steps.Reverts(v, p.ToRun(), p.Host.Running, r.Last().Running, p.Host.SecretsOpen),
+		LeftTrial:           r.System().leftTrial(),
+		OuterDeployNeedsOld: p.Nested && p.Host.SecretsOpen,
+		OnlyProfileFailed:   r.Profiles().endedBehindTheSystem(),
+		LiveRollback:        p.Secrets.LiveRollback,
+	}
 }
 
 // ReadLater says that the run goes on after this deploy, and will read its host again.

@@ -66,7 +66,7 @@ func TestRotatingASecret(t *testing.T) {
 		"contact is lost while it is restored":            {broken, rejected, then(record.SecretsRestored{Failure: cutOff}), says("NOT RESTORED")},
 		"the host reboots before that":                    {broken, rejected, restartsInto(newSystem), restore, says("lost its secrets"), omits("NOT RESTORED")},
 		"it locks us out":                                 {rotated, lockedOut, question("the secrets have locked us out", func(w *world) bool { return w.r.Outcome().SecretsLockedOut() })(true), rollsBack("secrets"), rejected, newPassword, restore, because(cause.LockOutSentBack)},
-		"a lock-out is allowed":                           {noTimer, rotated, lockedOut, rollsBack("nothing"), is(verdict.NoLogin)},
+		"a lock-out is allowed":                           {noTimer, rotated, lockedOut, rollsBack("nothing"), is(verdict.NoLogin), secrets(record.Leave)},
 		"contact is lost in the restart":                  {restartFails(cutOff), is(verdict.Unknown), left, says("keeps the old ones")},
 		"Ctrl-C in the restart":                           {restartFails(ctrlC), is(verdict.Unknown)},
 		"the restart can't be run":                        {autoRollback, restartFails(denied), rollsBack("nothing"), is(verdict.Degraded)},

@@ -111,7 +111,7 @@ func (r System) restartFailed() bool {
 
 // skipsRestart reports whether the phase is one that has turned out to have nothing to restart.
 func (r System) skipsRestart(phase job.Phase) bool {
-	return phase == job.Restart && !r.plan.SecretsDue && len(r.StaleToRestart()) == 0
+	return phase == job.Restart && !r.plan.Secrets.Due && len(r.StaleToRestart()) == 0
 }
 
 // whyNotRestarted has one note for each reason that has left services with an old secret or file.

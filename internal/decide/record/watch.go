@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -155,7 +156,7 @@ func (a *Aftermath) assess(now Reading, rules WatchRules) Health {
 	case h.UnitsUnread != "":
 		return a.unread(now.At, message.Of(message.Quoting("its units could not be listed", h.UnitsUnread)), rules)
 	}
-	if lost := a.record.plan.SecretsLostSince(left, h); len(lost) > 0 { // first, because that may be why units fail
+	if lost := secrets.LostSince(a.record.plan.Node, a.record.plan.PlacesSecrets(), left.SecretFacts, h.SecretFacts); len(lost) > 0 { // first, because that may be why units fail
 		return a.fail(FailedLate{Host: &h}, verdict.Degraded, cause.LostSecrets, message.Of("the host has lost its secrets: "+report.Some(lost)), now.At)
 	}
 	if revived, _ := last[Revived](a.record); revived.Failure != nil {

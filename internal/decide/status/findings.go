@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -76,7 +77,8 @@ func (r Readings) describe(s *report.Status) {
 	if h.LacksSecrets() && h.Running == runs && len(s.BrokenUnits) == 0 { // another system may not have had any
 		s.Notes = append(s.Notes, "the host has none of its secrets, as after a reboot; deploy-ssh secrets places them without a deploy")
 	}
-	if why := job.Lacking(p.Undeclared(h.Needs.Missing)); why != "" && !p.NoSecrets {
+	if names := secrets.Undeclared(p.Node, h.Needs.Missing); len(names) > 0 && !p.NoSecrets {
+		why := secrets.Lacking(names)
 		s.Drift = append(s.Drift, why)
 		findFault(s, why)
 	}

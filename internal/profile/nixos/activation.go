@@ -45,7 +45,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	}
 	// The run of our boot entry has our own id, so it can't accept another deploy's activation.
 	e := record.Activated{From: from, ID: r.ID, Followed: r.Attach, Confirm: r.Confirm, Old: r.Old, Accepts: s.Record.System().EntryFollows() && !r.Attach}
-	r.Entry = e.Accepts && !p.SecretsDue && !p.StaleDue()
+	r.Entry = e.Accepts && !p.Secrets.Due && !p.StaleDue()
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
 	if r.Confirm > 0 {
