@@ -8,7 +8,7 @@ func (w Planner) Aim(p *report.Planned) {
 	if p.Now == nil {
 		return
 	}
-	p.KeepsRestored = w.Record.Plan().KeepsRestored()
+	p.KeepsRestored = w.Record.Plan().Rollbacks.KeepsRestored()
 	if to := w.Record.Plan().Destination; to.System != "" {
 		p.Wanted, p.NextGeneration = to.System, to.Generation
 	}

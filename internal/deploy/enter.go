@@ -293,7 +293,7 @@ func (w *Worker) recheckAfterCopies(ctx context.Context, gates Gates) {
 func (w *Worker) recheckUpToDate(ctx context.Context, gates Gates) {
 	if w.Record.End() == nil && w.Next() == job.Done {
 		gates.Before(job.Done)
-		if w.Record.Plan().AsWanted != "" && len(w.Record.Steps().Taken()) == 0 && w.probesFirst() {
+		if w.Record.Plan().IsUpToDate && len(w.Record.Steps().Taken()) == 0 && w.probesFirst() {
 			w.probeAgain(ctx)
 		}
 		gates.After(job.Done)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
@@ -34,8 +35,8 @@ func (w Visit) Freeze(ctx context.Context, o FreezeOptions) report.Frozen {
 			return
 		}
 		r.Before = w.Record.Plan().Host.Freeze
-		e := record.FreezeSet{Wanted: w.Record.Plan().WantedFreeze(o.Lift, o.Reason, time.Now())}
-		script := liftScript(w.deployer(), time.Now())
+		e := record.FreezeSet{Wanted: w.Record.Plan().Freeze.After(freeze.Order{Lift: o.Lift, Reason: o.Reason, By: w.job.Deployer(), At: time.Now()})}
+		script := liftScript(w.job.Deployer(), time.Now())
 		if e.Wanted != nil {
 			script = freezeScript(e.Wanted)
 		}
@@ -66,23 +67,15 @@ func liftScript(by host.Deployer, now time.Time) remote.Script {
 	return remote.Script{Doing: "lifting the freeze", Text: hostScripts.Program("freeze.sh", shell.Vars{"record": "", "lift": lift.Line()}).String()}
 }
 
-// deployer is who runs the command; empty if nobody has said so.
-func (w Visit) deployer() host.Deployer {
-	if w.job.Source == nil {
-		return host.Deployer{}
-	}
-	return w.job.Source.Deployer
-}
-
 // passesFreeze reports whether the deploy may make its first change. Where the host has a lock, hold.sh looks for a new freeze as
 // it takes that. Any other host is read again.
 func (l *lock) passesFreeze(ctx context.Context) bool {
 	p := l.Record.Plan()
 	switch {
-	case !p.ObeysFreeze():
+	case !p.Freeze.Obeys:
 		return true
 	case p.Host.Freeze != nil: // the plan has let a step pass whose check has failed since
-		return l.Record.Add(record.Foregone{Decision: p.FreezeRefusal()})
+		return l.Record.Add(record.Foregone{Decision: freeze.RefusalBy(p.Host.Freeze)})
 	case p.CanHold():
 		return true
 	}

@@ -14,7 +14,7 @@ import (
 func (w *Worker) checkLostGuests(ctx context.Context) {
 	if w.Record.System().LostGuestsAreUnjudged() {
 		var reading guests.Reading
-		_ = w.AwaitGuests(ctx, &reading, w.Record.Plan().GuestLimits()) // without an answer, they count as down
+		_ = w.AwaitGuests(ctx, &reading, w.Record.Plan().Containers.Limits) // without an answer, they count as down
 		w.Record.Add(record.GuestsListed{Now: reading.Now})
 	}
 }

@@ -77,7 +77,7 @@ func (l *lock) take(ctx context.Context) bool {
 	if l.permit == nil || l.isPermitted || !l.Record.Phase().NeedsRoom() {
 		return l.request(ctx)
 	}
-	obeysFreeze := l.Record.Plan().ObeysFreeze() // the lock ends that, but the deploy may wait for a long time with it
+	obeysFreeze := l.Record.Plan().Freeze.Obeys // the lock ends that, but the deploy may wait for a long time with it
 	hasRoom := l.ask(ctx, false) && l.request(ctx) && l.ask(ctx, true)
 	l.isPermitted = hasRoom && (!obeysFreeze || l.isStillUnfrozen(ctx))
 	return l.isPermitted
@@ -89,7 +89,7 @@ func (l *lock) allowsStarts(ctx context.Context) bool {
 	if l.permit != nil {
 		return l.take(ctx)
 	}
-	return !l.Record.Plan().ObeysFreeze() || l.isStillUnfrozen(ctx)
+	return !l.Record.Plan().Freeze.Obeys || l.isStillUnfrozen(ctx)
 }
 
 // ask reports whether the permit agrees, and ends the deploy if it doesn't.
@@ -132,7 +132,7 @@ func (l *lock) arm(ctx context.Context) {
 		l.vars = l.variables()
 	}
 	l.vars["hold_ends"] = l.Record.Plan().EndsWith(l.Record.Phase())
-	l.vars["hold_obeys_freeze"] = l.Record.Plan().ObeysFreeze()
+	l.vars["hold_obeys_freeze"] = l.Record.Plan().Freeze.Obeys
 	l.Session.Remote.Prepend(holdPrelude(l.vars))
 	if l.stop == nil {
 		l.keep(ctx)

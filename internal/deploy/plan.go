@@ -109,7 +109,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 		p.By = plan.Source.Deployer
 	}
 	p.HostName, p.Renaming = plan.Host.HostName, verdict.Renaming(plan.Host, plan.System.HostName)
-	if w.Record.End() == nil && (w.entry.checked == nil || w.Record.Add(*w.entry.checked)) && plan.AsWanted != "" {
+	if w.Record.End() == nil && (w.entry.checked == nil || w.Record.Add(*w.entry.checked)) && plan.IsUpToDate {
 		w.Record.Add(record.Idle{})
 		p.Actions, p.RemovedGenerations = plan.Actions(), plan.Surplus(plan.Host.Generation)
 	}

@@ -80,7 +80,7 @@ func (w Planner) compareSystems(ctx context.Context, p *report.Planned, before, 
 		return w.hostStore(before.Toplevel, forDiffs).Units(ctx, comparison.ChangesUserUnits(), comparison.Changing(systems[before.Toplevel].Inputs))
 	})
 	if err == nil {
-		state.ToRestart = w.Record.Plan().StaleToRestart
+		state.ToRestart = w.Record.Plan().Stale.ToRestart
 		p.Predicted = new(comparison.Predict(state))
 		foreseeUnstarted(p)
 		w.foreseeGuests(ctx, p)

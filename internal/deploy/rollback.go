@@ -24,7 +24,7 @@ func (w *Worker) leavesSystemOut(h host.Host) bool {
 	j, changes := p.OnlyProfiles(w.job, h)
 	if changes {
 		w.Record.Restart(j)
-		w.Record.Add(record.Overlapping(p.Others))
+		w.Record.Add(record.Overlapping(p.OtherRollbacks))
 		w.equip(j)
 	}
 	return changes

@@ -188,7 +188,7 @@ func (s *secrets) Restart(ctx context.Context) {
 		err = s.placeLate(ctx)
 	}
 	var guard activate.Run
-	if old := s.Record.Plan().RestartRefuge(); old != "" && s.Record.Phase() == job.Restart && err == nil {
+	if old := s.Record.Plan().Stale.Refuge; old != "" && s.Record.Phase() == job.Restart && err == nil {
 		if guard, err = s.guard.ProtectRestarts(ctx, old); err == nil {
 			how.Timer = activate.RestartsScript(guard)
 		}
@@ -233,9 +233,9 @@ func (s *secrets) settle(ctx context.Context, how *placement.Settling) (restart 
 		return restart, err
 	}
 	p := s.Record.Plan()
-	limits, workersTime := p.GuestLimits(), journal.WorkersTime
+	limits, workersTime := p.Containers.Limits, journal.WorkersTime
 	if how.Timer != "" { // the test login is still to come
-		limits, workersTime = p.GuardedGuestLimits(), min(workersTime, p.Settings.ConfirmTime()/4)
+		limits, workersTime = p.Containers.GuardedLimits, min(workersTime, p.Settings.ConfirmTime()/4)
 	}
 	s.JudgeGuests(ctx, &restart.After, limits)
 	if restart.After.JournalHasNews {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/hosttest"
@@ -59,7 +60,7 @@ func TestAfterAFailure(t *testing.T) {
 		"a failed check, and a rollback that fails it too": {stays, func(h *appHost) {
 			h.expect(h.deploy(1, "edited", false, false).Next, `must also pass the step "health"`)
 			h.expect(h.status(), "--to 7", "!deploy-ssh apply")
-			h.attempt(1, "good", func(f *Fleet, _ *nodemap.Node) { f.Rollback = &job.Rollback{} })
+			h.attempt(1, "good", func(f *Fleet, _ *nodemap.Node) { f.Rollback = &rollback.Request{} })
 			h.expect(h.status(), "!deploy-ssh rollback")
 			h.m.Checks["health"] = true
 			h.expect(h.status(), "!broken")

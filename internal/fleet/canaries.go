@@ -60,7 +60,7 @@ func (r *Run) nextWave(ctx context.Context) rollout.Wave {
 func (t *task) keepsItsSystem() (keeps bool) {
 	if t.isSought {
 		<-t.early.probed.done
-		t.whileWaiting(func() { keeps = t.Record.End() == nil && t.Record.Plan().AsWanted != "" })
+		t.whileWaiting(func() { keeps = t.Record.End() == nil && t.Record.Plan().IsUpToDate })
 	}
 	return keeps
 }

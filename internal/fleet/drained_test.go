@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -44,7 +44,7 @@ func TestADrainedNodeHoldsBackItsPool(t *testing.T) {
 		"b is drained already, in lockstep": {drain, answers, func(f *Fleet, _, _ *hosttest.Node) {
 			f.Rollout.Strategy = rollout.Lockstep
 		}, "a after-failed" + goesOn},
-		"a rollback": {drain, answers, func(f *Fleet, _, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "a after-failed" + goesOn},
+		"a rollback": {drain, answers, func(f *Fleet, _, _ *hosttest.Node) { f.Rollback = &rollback.Request{} }, "a after-failed" + goesOn},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

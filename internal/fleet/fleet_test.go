@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -280,7 +280,7 @@ func TestRollbackProbesAgain(t *testing.T) {
 		var asked []string
 		m := s.Add("b")
 		f := s.fleetWith(func(f *Fleet) {
-			f.Rollback = &job.Rollback{}
+			f.Rollback = &rollback.Request{}
 			f.Emit = func(r report.Record) {
 				if r.Announce != nil {
 					time.Sleep(time.Hour)

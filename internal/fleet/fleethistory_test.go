@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -169,7 +170,7 @@ func (w *fleetWeek) deployWithEarlierRelease() {
 }
 
 // rollBack runs a rollback as the pipeline does.
-func (s *site) rollBack(f *Fleet, back job.Rollback, nodes []nodemap.Node) []report.Result {
+func (s *site) rollBack(f *Fleet, back rollback.Request, nodes []nodemap.Node) []report.Result {
 	back.Started = time.Now()
 	f.Rollback, f.Source = &back, &job.Source{Deployer: host.Deployer{Machine: "elsewhere"}}
 	run := f.Start(s.t.Context(), nodes)
@@ -178,7 +179,7 @@ func (s *site) rollBack(f *Fleet, back job.Rollback, nodes []nodemap.Node) []rep
 }
 
 // expect runs a rollback under the oracle, and compares its success on each node.
-func (w *fleetWeek) expect(back job.Rollback, hosts []*modelHost, succeeds map[string]bool) {
+func (w *fleetWeek) expect(back rollback.Request, hosts []*modelHost, succeeds map[string]bool) {
 	f, nodes := w.fleetWith(nil), nodesOfHosts(hosts)
 	f.Rollout.Canary = 1
 	if w.random.IntN(4) == 0 {
@@ -220,7 +221,7 @@ func (h *modelHost) change() int {
 
 // undoLastChange rolls back without names.
 func (w *fleetWeek) undoLastChange(hosts []*modelHost) {
-	var back job.Rollback
+	var back rollback.Request
 	last := 0
 	for _, h := range hosts {
 		last = max(last, h.change())
@@ -243,7 +244,7 @@ func (w *fleetWeek) deployWithoutRunRecords() {
 // undo takes a run back, twice.
 func (w *fleetWeek) undo(run *modelRun) {
 	w.tell(" %d:", run.at)
-	changed := map[string]job.PastDeploy{}
+	changed := map[string]rollback.PastDeploy{}
 	for node, past := range run.report.Changed() {
 		changed[w.hosts[node[len(node)-1]-'a'].node] = past
 	}
@@ -261,14 +262,14 @@ func (w *fleetWeek) undo(run *modelRun) {
 		}
 		succeeds[h.name] = h.current() == run.before[h.name]
 	}
-	back := job.Rollback{Undo: changed}
+	back := rollback.Request{Undo: changed}
 	if run != w.runs[len(w.runs)-1] && run.report.RunID != "" && w.random.IntN(2) == 0 {
-		back.Undo = map[string]job.PastDeploy{}
+		back.Undo = map[string]rollback.PastDeploy{}
 		back.Evidence.Given = &lastchange.Attempt{ID: run.report.Name}
 	}
 	w.expect(back, hosts, succeeds)
 	time.Sleep(time.Minute)
-	w.expect(job.Rollback{Undo: changed}, hosts, succeeds)
+	w.expect(rollback.Request{Undo: changed}, hosts, succeeds)
 	for _, h := range hosts {
 		if h.WasChanged() {
 			w.fail("repeating it has changed %s", h.name)
@@ -311,7 +312,7 @@ var fleetEvents = map[string]func(*fleetWeek){
 		for _, h := range hosts {
 			succeeds[h.name] = w.stepBack(h)
 		}
-		w.expect(job.Rollback{}, hosts, succeeds)
+		w.expect(rollback.Request{}, hosts, succeeds)
 	},
 	"two operators roll back": func(w *fleetWeek) {
 		hosts := w.some()
@@ -329,9 +330,9 @@ var fleetEvents = map[string]func(*fleetWeek){
 		delay := busy * time.Duration(w.random.IntN(7)) / 7
 		w.tell(" %d hosts, %v apart", len(hosts), delay)
 		var both sync.WaitGroup
-		both.Go(func() { w.rollBack(w.fleetWith(nil), job.Rollback{}, nodesOfHosts(hosts)) })
+		both.Go(func() { w.rollBack(w.fleetWith(nil), rollback.Request{}, nodesOfHosts(hosts)) })
 		time.Sleep(delay)
-		results := w.rollBack(w.fleetWith(nil), job.Rollback{}, theirs)
+		results := w.rollBack(w.fleetWith(nil), rollback.Request{}, theirs)
 		both.Wait()
 		for i, r := range results {
 			if !r.Verdict.Good() && (r.Verdict != verdict.Refused || len(hosts[i].good) > 1) {
@@ -390,17 +391,17 @@ func TestStopRulesOfARollback(t *testing.T) {
 	canary, none := rollout.Policy{Canary: 1}, rollout.Policy{MaxFailures: limit("0")}
 	for name, c := range map[string]struct {
 		policy rollout.Policy
-		back   job.Rollback
+		back   rollback.Request
 		down   bool
 		want   verdict.Verdict
 	}{
-		"the map's canary is down":   {canary, job.Rollback{}, true, verdict.Switched},
-		"the map allows no failure":  {none, job.Rollback{}, true, verdict.Switched},
-		"the map's canary fails":     {canary, job.Rollback{}, false, verdict.NotStarted},
-		"--canary":                   {canary, job.Rollback{CanaryGiven: true}, true, verdict.NotStarted},
-		"--max-failures":             {none, job.Rollback{MaxFailuresGiven: true}, true, verdict.NotStarted},
-		"a flag for the other rule":  {canary, job.Rollback{MaxFailuresGiven: true}, true, verdict.Switched},
-		"down in the map's lockstep": {rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}, job.Rollback{}, true, verdict.Switched},
+		"the map's canary is down":   {canary, rollback.Request{}, true, verdict.Switched},
+		"the map allows no failure":  {none, rollback.Request{}, true, verdict.Switched},
+		"the map's canary fails":     {canary, rollback.Request{}, false, verdict.NotStarted},
+		"--canary":                   {canary, rollback.Request{CanaryGiven: true}, true, verdict.NotStarted},
+		"--max-failures":             {none, rollback.Request{MaxFailuresGiven: true}, true, verdict.NotStarted},
+		"a flag for the other rule":  {canary, rollback.Request{MaxFailuresGiven: true}, true, verdict.Switched},
+		"down in the map's lockstep": {rollout.Policy{Strategy: rollout.Lockstep, MaxFailures: limit("0")}, rollback.Request{}, true, verdict.Switched},
 	} {
 		good, bad := hosttest.WriteSystem(t, "good"), hosttest.WriteSystem(t, "bad")
 		t.Run(name, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -76,7 +77,7 @@ func TestDeploysOfAFrozenHost(t *testing.T) {
 		{name: "it doesn't wait for the lock", arrange: func(d frozenDeploy) { d.m.LockFor("bob", time.Hour) }, want: refused},
 		{name: "a damaged record", arrange: func(d frozenDeploy) { d.m.Freeze = "{" }, want: "refused"},
 		{name: "a copy changes nothing", arrange: func(d frozenDeploy) { d.Goal = job.GoalPush }, want: "staged", did: "n copy"},
-		{name: "a rollback", arrange: func(d frozenDeploy) { d.Rollback = &job.Rollback{} }, want: "switched", did: "?"},
+		{name: "a rollback", arrange: func(d frozenDeploy) { d.Rollback = &rollback.Request{} }, want: "switched", did: "?"},
 
 		{name: "up to date", arrange: frozenDeploy.upToDate, want: "unchanged"},
 		{name: "with a health check", arrange: func(d frozenDeploy) { d.upToDate(); d.steps("", "up?*"); d.m.Checks["up"] = true }, want: "unchanged", did: "?"},
@@ -175,7 +176,7 @@ func TestAnIncidentWithAFreeze(t *testing.T) {
 		s.run(t, t.Context(), good, "n", nil)
 		s.apply(t.Context(), fleet(), nodes, nil)
 		offer := []report.Command{{Purpose: "freeze", Line: "deploy-ssh freeze --on n --reason 'rolled back'"}}
-		if r := s.rollBack(fleet(), job.Rollback{}, nodes)[0]; !slices.Equal(r.Commands, offer) {
+		if r := s.rollBack(fleet(), rollback.Request{}, nodes)[0]; !slices.Equal(r.Commands, offer) {
 			t.Errorf("the rollback offers %v", r.Commands)
 		}
 		expect(freeze("ann", deploy.FreezeOptions{Lift: true}), "", "")
@@ -197,7 +198,7 @@ func TestAnIncidentWithAFreeze(t *testing.T) {
 		if !slices.ContainsFunc(st.Findings, func(f report.Finding) bool { return strings.HasPrefix(f.Text, "frozen by bob") }) {
 			t.Errorf("status finds %v", st.Findings)
 		}
-		if r := s.rollBack(fleet(), job.Rollback{To: 3}, nodes)[0]; r.Verdict != verdict.Switched || len(r.Commands) > 0 {
+		if r := s.rollBack(fleet(), rollback.Request{To: 3}, nodes)[0]; r.Verdict != verdict.Switched || len(r.Commands) > 0 {
 			t.Errorf("the rollback of the frozen host is %s, and offers %v", r.Verdict, r.Commands)
 		}
 

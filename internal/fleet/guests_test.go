@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -71,7 +72,7 @@ func TestALostContainerIsRemembered(t *testing.T) {
 		{name: "it is back", meanwhile: shop("running"), want: verdict.Switched},
 		{name: "it was removed", meanwhile: shop("removed"), want: verdict.Switched},
 		{name: "accepted", flags: accept, want: verdict.Switched, namesIt: true},
-		{name: "a rollback", flags: func(f *Fleet) { f.Rollback = &job.Rollback{} }, want: verdict.Switched, namesIt: true},
+		{name: "a rollback", flags: func(f *Fleet) { f.Rollback = &rollback.Request{} }, want: verdict.Switched, namesIt: true},
 		{name: "another system", meanwhile: func(c *colleague) { c.node.Toplevel = storepath.MustParse(other) }, want: verdict.Switched, namesIt: true},
 		{name: "only a boot entry", flags: goal(job.GoalBoot), want: verdict.Staged, namesIt: true, staysLost: true},
 		{name: "a reboot into the old system", meanwhile: reboot, want: verdict.Degraded, namesIt: true, staysLost: true},
@@ -188,7 +189,7 @@ func TestAContainerStaysLostAfterAnAutomaticRollback(t *testing.T) {
 			return c.deploy(auto)
 		},
 		"a rollback": func(c colleague) report.Result {
-			return c.deploy(func(f *Fleet) { f.Rollback = &job.Rollback{} })
+			return c.deploy(func(f *Fleet) { f.Rollback = &rollback.Request{} })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -156,7 +157,7 @@ func (w *week) deploy(system string, flags func(*Fleet)) {
 // rollBack runs a plain rollback, and compares its target with the operator's.
 func (w *week) rollBack(goal job.Goal) {
 	want, before := w.target(w.m.Machine), &hosttest.Machine{Running: w.m.Running, SystemProfile: w.m.SystemProfile}
-	r := w.run("", "", nil, func(f *Fleet) { f.Rollback, f.Goal = &job.Rollback{}, goal })
+	r := w.run("", "", nil, func(f *Fleet) { f.Rollback, f.Goal = &rollback.Request{}, goal })
 	guessed := strings.Contains(strings.Join(r.Notes.Whole(), "\n"), "by its number")
 	fail := func(problem string) {
 		w.t.Fatalf("%s: %s to %q, want %q; %s %q\n%s\n%s", problem, r.Verdict, short(r.Toplevel), short(want), r.Reason.Whole(), r.Notes.Whole(),
@@ -272,7 +273,7 @@ var events = map[string]func(*week){
 		if want := w.target(w.m.Machine); want != "" && want != w.m.BootEntry && !w.blurred {
 			before := &hosttest.Machine{Running: w.m.Running, SystemProfile: w.m.SystemProfile}
 			w.m.Update(func() { w.m.LoaderFails = true })
-			w.run("", "", nil, func(f *Fleet) { f.Rollback = &job.Rollback{} })
+			w.run("", "", nil, func(f *Fleet) { f.Rollback = &rollback.Request{} })
 			w.m.Update(func() { w.m.LoaderFails = false })
 			w.leave(before, want, true)
 			w.pending = want
@@ -313,7 +314,7 @@ var events = map[string]func(*week){
 	"rollback --to": func(w *week) {
 		if system, generation := w.earlier(); system != "" {
 			before := &hosttest.Machine{Running: w.m.Running, SystemProfile: w.m.SystemProfile}
-			w.deploy(system, func(f *Fleet) { f.Rollback = &job.Rollback{To: generation} })
+			w.deploy(system, func(f *Fleet) { f.Rollback = &rollback.Request{To: generation} })
 			w.leave(before, system, true)
 		}
 	},

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/history"
@@ -121,7 +121,7 @@ func (w *twinFleet) retry() []report.Result {
 
 // rollBackAll does nothing after a run that changed no host, because only its report can refuse the rollback then.
 func (w *twinFleet) rollBackAll() []report.Result {
-	var back job.Rollback
+	var back rollback.Request
 	var nodes []nodemap.Node
 	for _, n := range w.flake {
 		nodes = append(nodes, nodemap.Node{Name: n.Name})
@@ -153,7 +153,7 @@ func (w *twinFleet) play() (story string) {
 		story, results = "commit and apply to some", w.apply(w.flake[1+w.random.IntN(2):], "")
 	case luck == 6:
 		node := nodemap.Node{Name: w.flake[w.random.IntN(len(w.flake))].Name}
-		story, results = "rollback by name", w.rollBack(w.fleetWith(nil), job.Rollback{}, []nodemap.Node{node})
+		story, results = "rollback by name", w.rollBack(w.fleetWith(nil), rollback.Request{}, []nodemap.Node{node})
 	default:
 		story, results = "rollback", w.rollBackAll()
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -46,7 +47,7 @@ func TestTheHostsTellTheirHistory(t *testing.T) {
 		run("ci", "c", job.GoalSwitch)
 		time.Sleep(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour)))
 		f := s.fleetWith(nil)
-		f.Rollback, f.Source = &job.Rollback{Started: time.Now()}, &job.Source{Deployer: host.Deployer{User: "bob", Machine: "elsewhere"}}
+		f.Rollback, f.Source = &rollback.Request{Started: time.Now()}, &job.Source{Deployer: host.Deployer{User: "bob", Machine: "elsewhere"}}
 		s.apply(t.Context(), f, []nodemap.Node{{Name: "db"}}, nil)
 		for _, o := range []deploy.FreezeOptions{{Reason: "orders get lost"}, {Lift: true}} {
 			time.Sleep(time.Until(time.Now().Truncate(10 * time.Minute).Add(10 * time.Minute)))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -157,7 +158,7 @@ func TestLockstepGoesBack(t *testing.T) {
 		done.Running, done.SystemProfile, done.BootEntry = hosttest.EarlierSystem, hosttest.EarlierSystem, hosttest.EarlierSystem
 		s.Add("c").LoaderFails = true
 		f := s.fleetWith(func(f *Fleet) {
-			f.Rollback = &job.Rollback{To: 3}
+			f.Rollback = &rollback.Request{To: 3}
 			f.BuildThere = &closure.Build{}
 			f.Deploy = onTarget()
 			f.Rollout = rollout.Policy{Strategy: rollout.Lockstep}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/remote"
@@ -50,7 +50,7 @@ func TestALostHostStopsFurtherReboots(t *testing.T) {
 		"still down, and there is a fix": {[]change{down, lostEarlier("/another")}, "a unreachable" + goesOn},
 		"back in a retry":                {[]change{lostEarlier(toplevel)}, "a switched" + goesOn},
 		"lost in a rollback": {[]change{func(f *Fleet, a *hosttest.Node) {
-			f.Rollback, a.Flaws[hosttest.EarlierSystem] = &job.Rollback{}, hosttest.FlawNoBoot
+			f.Rollback, a.Flaws[hosttest.EarlierSystem] = &rollback.Request{}, hosttest.FlawNoBoot
 		}}, "a unknown" + goesOn},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -114,7 +115,7 @@ func (j *randomJob) run(ctx context.Context, planned map[string]report.Planned) 
 	j.site.Interrupt = cancel
 	f, unbuilt := j.fleet(), j.unbuilt
 	if f.Planned = planned; j.rollback {
-		f.Rollback, unbuilt = &job.Rollback{To: j.to}, nil
+		f.Rollback, unbuilt = &rollback.Request{To: j.to}, nil
 	}
 	j.site.watch(f, j.nodes, func() {
 		run := f.Start(ctx, j.nodes)

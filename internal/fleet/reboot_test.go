@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -89,8 +90,8 @@ func TestWhenAHostReboots(t *testing.T) {
 		{"a kernel, and we are locked out", "needed", "", oldKernel, func(_ *Fleet, m *hosttest.Node) { m.LoginFails = true }, "no-login", "n do drain, n test"},
 		{"an inhibitor", "needed", "", inhibited, nil, "switched", boots},
 		{"an inhibitor that doesn't count", "needed", "", inhibited, func(f *Fleet, _ *hosttest.Node) { f.NoCheck = true }, "switched", switches},
-		{"back to another init", "needed", "", "interface 2\nchosen-interface 1", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "switched", boots},
-		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &job.Rollback{} }, "switched",
+		{"back to another init", "needed", "", "interface 2\nchosen-interface 1", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &rollback.Request{} }, "switched", boots},
+		{"back to another kernel", "needed", "", "needs-reboot kernel", func(f *Fleet, _ *hosttest.Node) { f.Rollback = &rollback.Request{} }, "switched",
 			strings.Replace(both, "n test", "n survey, n test", 1)}, // only the host has the files of that system
 		{"the build on the host shows it", "needed", "", inhibited, func(f *Fleet, m *hosttest.Node) {
 			f.BuildThere, f.Deploy, m.BuiltFacts = &closure.Build{}, f.Deploy.Over(onTarget()), `switch-inhibitors {"dbus":"new"}`

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -86,7 +86,7 @@ func TestARollbackReturnsToARecoveredSystem(t *testing.T) {
 				}
 				nodes[0].Toplevel = storepath.MustParse(third)
 				s.runNodes(t.Context(), nodes[:1], recordsRun)
-				got := s.runNodes(t.Context(), []nodemap.Node{{Name: "a"}}, func(f *Fleet) { f.Rollback = &job.Rollback{} })
+				got := s.runNodes(t.Context(), []nodemap.Node{{Name: "a"}}, func(f *Fleet) { f.Rollback = &rollback.Request{} })
 				if got.verdicts() != "a switched" || (a.Running == second) != recovers {
 					t.Errorf("%s, recovers %t: %s on %s", name, recovers, got.verdicts(), a.Running)
 				}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -42,7 +43,7 @@ func TestADowngradeNeedsItsAcceptance(t *testing.T) {
 		return r
 	}
 	rollback := func(accepted ...string) func(*Fleet) {
-		return func(f *Fleet) { f.Rollback, f.Deploy.AcceptDangers = &job.Rollback{}, &accepted }
+		return func(f *Fleet) { f.Rollback, f.Deploy.AcceptDangers = &rollback.Request{}, &accepted }
 	}
 	offers := func(h *appHost, commands []report.Command) {
 		h.t.Helper()

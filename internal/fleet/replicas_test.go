@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy/question"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -316,7 +317,7 @@ func TestReplicasInARollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newReplicaSite(t, toplevel, "db=1", "a@db b@db -c@db")
 		silent("c")(s)
-		s.Rollout.Parallel, s.Rollback = rollout.All, &job.Rollback{}
+		s.Rollout.Parallel, s.Rollback = rollout.All, &rollback.Request{}
 		if got := s.deploy(t.Context()).verdicts(); got != "a switched, b switched" || s.HasCall("c connect") {
 			t.Errorf("got %s: %s", got, s.Calls)
 		}
@@ -330,7 +331,7 @@ func TestBrokenReplicasRollBackFirst(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newReplicaSite(t, toplevel, "db=1", "a@db b@db")
 				failing("b", unit)(s)
-				s.Rollout.Parallel, s.Rollback = parallel, &job.Rollback{}
+				s.Rollout.Parallel, s.Rollback = parallel, &rollback.Request{}
 				if got := s.deploy(t.Context()).verdicts(); got != "a switched, b switched" || s.order() != "b a" {
 					t.Errorf("%s, -p %d: got %s in the order %q", unit, parallel, got, s.order())
 				}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
@@ -42,7 +43,7 @@ func (r *Run) ShowTargets(ctx context.Context) {
 	}
 	var others []time.Time
 	for _, w := range read {
-		if started := w.Record.Plan().Joined(); !started.IsZero() {
+		if started := w.Record.Plan().Rollbacks.Joined(); !started.IsZero() {
 			others = append(others, started)
 		}
 	}
@@ -61,7 +62,7 @@ func (r *Run) ShowTargets(ctx context.Context) {
 
 // survey decides which hosts go back, and says so. It reports whether that outdates any plan.
 func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool {
-	var plans []*job.Plan
+	var plans []rollback.Plan
 	var unread []nodemap.Node
 	for _, t := range nodes {
 		r := recordOf(t)
@@ -71,24 +72,24 @@ func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool 
 		case !r.Answered() || (end != nil && end.Verdict == verdict.WrongHost):
 			unread = append(unread, t.job.Node)
 		default:
-			plans = append(plans, r.Plan())
+			plans = append(plans, r.Plan().Rollbacks)
 		}
 	}
-	f.Rollback.Decision = f.Rollback.Decide(plans, unread)
-	for _, line := range f.Rollback.Describe(f.Call.Naming) {
+	f.Rollback.Decision = f.Rollback.Survey(plans, unread)
+	for _, line := range f.Rollback.Announce(f.Call.Naming) {
 		f.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: report.Probe, OK: true, Detail: line}})
 	}
-	return slices.ContainsFunc(plans, func(p *job.Plan) bool { return p.DependsOnSurvey() || p.ChoosesParts() })
+	return slices.ContainsFunc(plans, func(p rollback.Plan) bool { return p.DependsOnSurvey() || p.ChoosesParts() })
 }
 
-// Consult reads the hosts of [job.Rollback.Bystanders], and returns the nodes that it could not read.
+// Consult reads the hosts of [rollback.Request.Bystanders], and returns the nodes that it could not read.
 func (f *Fleet) Consult(ctx context.Context, nodes []nodemap.Node) (unread []string) {
 	tasks := f.tasks(ctx, nodes, job.GoalVisit)
 	usable := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.Session.Identity == nil })
 	visit(usable, visitsAtOnce, func(t *task) func() report.Profiles { return t.Visit().Generations(ctx) })
 	for _, t := range tasks {
 		if t.Record.Answered() && t.Record.End() == nil {
-			f.Rollback.Bystanders = append(f.Rollback.Bystanders, t.Record.Plan())
+			f.Rollback.Bystanders = append(f.Rollback.Bystanders, t.Record.Plan().Rollbacks)
 		} else {
 			unread = append(unread, t.job.Node.Name)
 		}
@@ -148,20 +149,20 @@ func describeTarget(w *deploy.Worker) string {
 		return "its target is unknown (" + string(w.Record.End().Verdict) + ")"
 	case p.Takes(job.Wait):
 		return "will wait for another deploy, and choose its target then"
-	case p.DependsOnSurvey():
+	case p.Rollbacks.DependsOnSurvey():
 		return "" // such hosts are named together
 	case p.End != nil && !p.End.Verdict.Good():
 		return "will be left alone: " + p.End.Reason.FirstLine().Whole()
-	case p.DescribeTarget() == "":
+	case p.Rollbacks.Describe() == "":
 		return "will stay as it is"
-	case p.AsWanted != "" && p.Secrets.Restores:
+	case p.IsUpToDate && p.Secrets.Restores:
 		return "will keep its system, and get back " + p.Secrets.DescribeOld()
-	case p.AsWanted != "":
-		return "will stay on " + p.DescribeTarget()
+	case p.IsUpToDate:
+		return "will stay on " + p.Rollbacks.Describe()
 	case !p.Goal.ChangesHosts():
-		return "would roll back to " + p.DescribeTarget()
+		return "would roll back to " + p.Rollbacks.Describe()
 	default:
-		return "will roll back to " + p.DescribeTarget()
+		return "will roll back to " + p.Rollbacks.Describe()
 	}
 }
 

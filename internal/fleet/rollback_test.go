@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
@@ -25,12 +26,12 @@ func TestRollbackAfterOneHostWasRepaired(t *testing.T) {
 				for _, system := range []string{older, good, bad} {
 					s.run(t, t.Context(), system, "a b", recordsRun)
 				}
-				s.rollBack(s.fleet(func(report.Record) {}), job.Rollback{}, nodes[:1])
+				s.rollBack(s.fleet(func(report.Record) {}), rollback.Request{}, nodes[:1])
 				rollBackTo := func(want ...string) {
 					t.Helper()
 					time.Sleep(time.Hour)
 					f := s.fleet(func(report.Record) {})
-					f.Rollback = &job.Rollback{Unnamed: []string{"a", "b"}, Started: time.Now()}
+					f.Rollback = &rollback.Request{Unnamed: []string{"a", "b"}, Started: time.Now()}
 					f.Source = &job.Source{Deployer: host.Deployer{Machine: "elsewhere"}}
 					switch mode {
 					case "lockstep":

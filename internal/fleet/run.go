@@ -201,7 +201,7 @@ func (r *Run) begin(ctx context.Context, t *task) bool {
 		Time: time.Now(), Node: t.job.Node.Name, ID: t.ID, Index: t.position + 1, Total: len(r.nodes),
 		Host: host, User: user, Elevate: t.Session.Elevation(), Toplevel: t.job.Node.Toplevel.String(),
 		Profiles: t.job.ProfileNames(), Combined: t.job.Node.Combined, Failed: t.failed(),
-		Rollback: t.job.Rollback != nil, Stays: t.job.IsSpared(),
+		Rollback: t.job.Rollback != nil, Stays: t.job.Rollback.Spares(t.job.Node.Name),
 	}})
 	t.begun.set()
 	if t.foregone != nil {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/hosttest"
@@ -108,7 +108,7 @@ func TestForceUnlockSaysThatItHasStoppedAnUndo(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			s.killAfter(t.Context(), toplevel, "keys?^/", pause)
-			r := s.runSteps(t.Context(), toplevel, "n", "", "", func(f *Fleet) { f.Rollback = &job.Rollback{TakeOver: true} }).results[0]
+			r := s.runSteps(t.Context(), toplevel, "n", "", "", func(f *Fleet) { f.Rollback = &rollback.Request{TakeOver: true} }).results[0]
 			if text := hosttest.TextOf(r); strings.Contains(text, "in the middle of its undo") != undoes || strings.Contains(s.CallsOf("n"), "stop-guard") != undoes {
 				t.Errorf("after %v, got the calls %s\n%s", pause, s.CallsOf("n"), text)
 			}

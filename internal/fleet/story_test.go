@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -39,7 +39,7 @@ func (c colleague) status() report.Status {
 	return c.site.status(c.t.Context(), c.fleet(), []nodemap.Node{c.node})[0]
 }
 
-func (c colleague) plan(rollback *job.Rollback) (planned report.Planned) {
+func (c colleague) plan(rollback *rollback.Request) (planned report.Planned) {
 	f, nodes := c.fleet(), []nodemap.Node{c.node}
 	f.Rollback = rollback
 	c.watch(f, nodes, func() { planned = f.Preview(c.t.Context(), nodes, nil)[0] })
@@ -114,7 +114,7 @@ func (c colleague) checkStory(r *report.Result) report.Status {
 	expect(isBroken || r.Verdict != verdict.Unfinalized || wasCutShort, "a missing boot entry makes its host broken")
 	expect(st.NeedsReboot() || !strings.Contains(fmt.Sprint(r.Notes.Whole()), "reboot advised"), "status advises the result's reboot")
 	if offered.to > 0 && !r.Rollback && len(c.node.Profiles) == 0 {
-		preview := c.plan(&job.Rollback{})
+		preview := c.plan(&rollback.Request{})
 		expect(preview.Verdict != "" || preview.Wanted == m.Generations[offered.to], "a plain rollback goes to the offered generation")
 	}
 	return st
@@ -163,7 +163,7 @@ func (c colleague) followRollback() {
 	}
 	c.endOutages()
 	f := c.fleet()
-	f.Rollback = &job.Rollback{To: offered.to}
+	f.Rollback = &rollback.Request{To: offered.to}
 	if offered.reboots {
 		f.Deploy.Reboot = when("always")
 	}

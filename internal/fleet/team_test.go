@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -308,7 +309,7 @@ func (w *gitTeam) rollBackHost(name string) {
 	m.Update(func() {})
 	left := []string{m.Running, m.SystemProfile}
 	got := w.runNodes(w.t.Context(), []nodemap.Node{{Name: name}}, func(f *Fleet) {
-		f.Rollback, f.Source = &job.Rollback{Started: time.Now()}, &job.Source{Deployer: person("Dee")}
+		f.Rollback, f.Source = &rollback.Request{Started: time.Now()}, &job.Source{Deployer: person("Dee")}
 	})
 	for _, system := range left {
 		w.rolledBack[system] = m.Running

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -60,7 +61,7 @@ func (w *undoStack) rollBackFleet() {
 	}
 	nodes := []nodemap.Node{withApp(nodemap.Node{Name: "a"}, storepath.Path{}), {Name: "b"}}
 	f := w.fleet(func(report.Record) {})
-	f.Rollback = &job.Rollback{Unnamed: teamHosts, Started: time.Now()}
+	f.Rollback = &rollback.Request{Unnamed: teamHosts, Started: time.Now()}
 	switch w.random.IntN(4) {
 	case 0:
 		f.Rollout.Strategy = rollout.Lockstep

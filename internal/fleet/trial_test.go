@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -201,7 +201,7 @@ func TestTrialBootOfARollback(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newTrialSite(t, store, "n")
 			s.Nodes["n"].Flaws = map[string]hosttest.Flaw{store.Path("second"): flaw}
-			s.flags = func(f *Fleet) { f.Rollback = &job.Rollback{} }
+			s.flags = func(f *Fleet) { f.Rollback = &rollback.Request{} }
 			if got := fmt.Sprint(s.deploy(t.Context())[0].Verdict, " ", s.Nodes["n"].Generation); got != want {
 				t.Errorf("%s: got %s, want %s", flaw, got, want)
 			}
@@ -288,7 +288,7 @@ func TestRollbackSkipsAFallbackThatFailed(t *testing.T) {
 		m.Running, m.BootEntry = previous, previous
 		m.Flaws = map[string]hosttest.Flaw{previous: hosttest.FlawOffline, s.wanted: hosttest.FlawOffline}
 		s.deploy(t.Context())
-		s.flags = func(f *Fleet) { f.Rollback, f.Deploy.Reboot = &job.Rollback{}, when("never") }
+		s.flags = func(f *Fleet) { f.Rollback, f.Deploy.Reboot = &rollback.Request{}, when("never") }
 		s.deploy(t.Context()) // the first rollback stays on the system that the host has fallen back to
 		if r := s.deploy(t.Context())[0]; m.Generation != 5 {
 			t.Errorf("expected generation 5, got %d: %s (%s)", m.Generation, r.Verdict, r.Reason.Whole())

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
@@ -52,7 +52,7 @@ func TestNoAnswerIsNoConsent(t *testing.T) {
 				h.wanted = store.system(1, "edited")
 				said := h.command("the way back", func(f *Fleet, nodes []nodemap.Node) {
 					if !c.isRevert {
-						f.Rollback = &job.Rollback{}
+						f.Rollback = &rollback.Request{}
 					}
 					f.Deploy.AcceptDangers = &c.accepts
 					h.apply(t.Context(), f, nodes, nil)

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -221,7 +221,7 @@ func (h *appHost) reboot() {
 func (h *appHost) rollBack() {
 	h.m.Update(func() { h.m.Checks["health"] = true })
 	said := h.command("rollback", func(f *Fleet, nodes []nodemap.Node) {
-		f.Rollback = &job.Rollback{}
+		f.Rollback = &rollback.Request{}
 		if h.apply(h.t.Context(), f, nodes, nil)[0].HostChanged != verdict.No {
 			h.warned = ""
 		}

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/facts"
@@ -35,7 +35,7 @@ var verbs = map[string]func(context.Context, *Fleet, []nodemap.Node) []ending{
 		return all
 	},
 	"rollback": func(ctx context.Context, f *Fleet, nodes []nodemap.Node) (all []ending) {
-		f.Rollback = &job.Rollback{}
+		f.Rollback = &rollback.Request{}
 		for _, r := range f.Run(ctx, nodes, nil) {
 			if r.Verdict.Good() {
 				r.Verdict = ""

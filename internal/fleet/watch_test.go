@@ -12,6 +12,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
@@ -111,7 +112,7 @@ func TestWatch(t *testing.T) {
 		{"another machine", short, nil, func(m *hosttest.Node) { m.Disconnected, m.ID = true, "id-x" }, "a unknown" + stopped, "machine id", 6},
 		{"a closed laptop", rollout.Policy{}, nil, vanishes, good, "can't read the host any more", 3},
 		{"lost with max-failures", rollout.Policy{MaxFailures: limit("0")}, nil, vanishes, "a unknown" + others, "could not be read", 8},
-		{"lost in a rollback", short, func(f *Fleet, _ []nodemap.Node) { f.Rollback = &job.Rollback{} }, vanishes, good, "can't read the host any more", 3},
+		{"lost in a rollback", short, func(f *Fleet, _ []nodemap.Node) { f.Rollback = &rollback.Request{} }, vanishes, good, "can't read the host any more", 3},
 
 		{"a reboot into the same system", short, nil, (*hosttest.Node).Reboot, good, "", 3},
 		{"a reboot into the old system", canary, func(f *Fleet, _ []nodemap.Node) { f.Goal = job.GoalTest }, (*hosttest.Node).Reboot, "a rebooted" + stopped, "into another system, /old", 1},

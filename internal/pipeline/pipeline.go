@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/deploy"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake/checkout"
 	"github.com/deploy-ssh/deploy-ssh/internal/fleet"
@@ -29,7 +30,7 @@ type Pipeline struct {
 	Rollout rollout.Policy
 	// Identities say how to connect, by node.
 	Identities map[string]*ssh.Identity
-	Rollback   *job.Rollback // nil for other verbs
+	Rollback   *rollback.Request // nil for other verbs
 	// ConfirmRollback, if not nil, is asked before a rollback undoes a change that may not be the last one.
 	ConfirmRollback func(context.Context) error
 	// OfferShell, if not nil, is offered the connection to a host that accepts no new login.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline/history"
@@ -29,8 +29,8 @@ func (h History) LastDeploy() history.Run {
 }
 
 // ChangedBy returns what a run and its retries did to each host that they have or may have changed, by node.
-func (h History) ChangedBy(run history.Run) map[string]job.PastDeploy {
-	all := map[string]job.PastDeploy{}
+func (h History) ChangedBy(run history.Run) map[string]rollback.PastDeploy {
+	all := map[string]rollback.PastDeploy{}
 	for attempt := range h.runs {
 		if attempt.ID() != run.Name {
 			continue
@@ -133,7 +133,7 @@ func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
 
 // prepareRollback works out what a rollback knows before it asks the hosts.
 func (p *Pipeline) prepareRollback(context.Context) error {
-	p.Rollback = &job.Rollback{
+	p.Rollback = &rollback.Request{
 		To: p.Back.Generation, TakeOver: p.Back.TakeOver, Started: p.Past.Started, NoMap: p.Source.OnlyNode != "", Retried: map[string]int{},
 		CanaryGiven: slices.Contains(p.Pace.Given, "canary"), MaxFailuresGiven: slices.Contains(p.Pace.Given, "max-failures"),
 	}

@@ -93,8 +93,7 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	}
 	begin()
 	run.ShowTargets(ctx)
-	isGuess := p.Rollback != nil && p.Rollback.Decision != nil && p.Rollback.Decision.IsGuess
-	if isGuess && p.fleet.Planned == nil && p.ConfirmRollback != nil {
+	if p.Rollback.IsGuess() && p.fleet.Planned == nil && p.ConfirmRollback != nil {
 		if err := p.ConfirmRollback(ctx); err != nil {
 			run.Abandon()
 			return nil, err

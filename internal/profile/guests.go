@@ -59,13 +59,13 @@ func (w *Work) AwaitGuestsAfterReboot(ctx context.Context, before *guests.Invent
 	}
 	p := w.Record.Plan()
 	reboot := guests.Reboot{Before: before, AwaitsSpecialisation: p.Variant.Name != ""}
-	now, err := w.awaitGuests(ctx, guests.Wait{Limits: p.GuestLimits()}, nil, func(now *guests.Inventory) ([]guests.Guest, []string) {
+	now, err := w.awaitGuests(ctx, guests.Wait{Limits: p.Containers.Limits}, nil, func(now *guests.Inventory) ([]guests.Guest, []string) {
 		reboot.Now = now
 		lost, _ := reboot.Stopped()
 		return lost, nil
 	})
 	w.Note("could not list the containers and guests after the reboot", err)
-	if err != nil && !p.Policy.AnswersForContainers { // it must not fail for them
+	if err != nil && !p.Containers.AnswersForOwn { // it must not fail for them
 		return guests.Reboot{}
 	}
 	reboot.Now = now

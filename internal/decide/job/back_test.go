@@ -14,8 +14,8 @@ func TestWhatAFailureRestores(t *testing.T) {
 	restores := question("a failure restores", func(p *job.Plan) string { return described(p).GoesBack })
 	byCheck := all(upToDate, newPassword, health, func(w *world) { w.node.After[0].GoBack = true })
 	situations{
-		"the verb rollback never returns to the bad system": {autoRollback, rollback, restores("")},
-		"nor to the bad secrets":                            {rollback, oldSecretsOf(4), health, func(w *world) { w.node.After[0].GoBack = true }, restores("")},
+		"the verb rollback never returns to the bad system": {autoRollback, rollsBack, restores("")},
+		"nor to the bad secrets":                            {rollsBack, oldSecretsOf(4), health, func(w *world) { w.node.After[0].GoBack = true }, restores("")},
 		"a check without autoRollback":                      {upToDate, newPassword, health, restores("")},
 		"a guard admits the check":                          {byCheck, healthSeen(steps.Seen{Guard: &steps.Answer{Holds: true}}), restores("secrets")},
 		"a guard excludes the check":                        {byCheck, healthSeen(steps.Seen{Guard: &steps.Answer{}}), restores("")},
@@ -34,16 +34,16 @@ func TestWhatAFailureRestores(t *testing.T) {
 func TestRollbackWithKeptSecrets(t *testing.T) {
 	restores := question("restores the old secrets", func(p *job.Plan) bool { return p.Secrets.Restores })
 	situations{
-		"a rotation has failed":              {rollback, restores(true), goesTo(4), says("secrets from before"), says("keeps the system")},
-		"a system has failed with them":      {rollback, failedSwitch(4, 5), restores(true), goesTo(4)},
+		"a rotation has failed":              {rollsBack, restores(true), goesTo(4), says("secrets from before"), says("keeps the system")},
+		"a system has failed with them":      {rollsBack, failedSwitch(4, 5), restores(true), goesTo(4)},
 		"they belong to another generation":  {rollbackTo(3), restores(false), goesOn},
-		"a reboot would lose them":           {rollback, booted(2), reboot(nodemap.RebootAlways), restores(false), refused("changed only secrets")},
-		"a preview changes nothing anyway":   {rollback, goal(job.GoalDryActivate), restores(false), goesOn},
+		"a reboot would lose them":           {rollsBack, booted(2), reboot(nodemap.RebootAlways), restores(false), refused("changed only secrets")},
+		"a preview changes nothing anyway":   {rollsBack, goal(job.GoalDryActivate), restores(false), goesOn},
 		"the operator names the generation":  {rollbackTo(4), goal(job.GoalBoot), is(verdict.Unchanged)},
-		"they were rotated on a test system": {rollback, failedSwitch(4, 5), oldSecretsOf(5), restores(false), goesOn},
+		"they were rotated on a test system": {rollsBack, failedSwitch(4, 5), oldSecretsOf(5), restores(false), goesOn},
 		"a deploy brings the map's secrets":  {upToDate, oldSecretsOf(5), restores(false)},
-		"a profile has none":                 {tools, noSystem, func(w *world) { w.Host.OldSecrets = "" }, rollback, restores(false)},
-		"so would one after the activation":  {rollback, booted(2), reboot(nodemap.RebootNeeded), func(w *world) { w.Host.NeedsReboot = []string{"kernel"} }, restores(false)},
-		"they belong to a specialisation":    {rollback, runsGUI(4), oldSecretsOf(40), restores(true), booted(2), reboot(nodemap.RebootAlways), refused("changed only secrets")},
+		"a profile has none":                 {tools, noSystem, func(w *world) { w.Host.OldSecrets = "" }, rollsBack, restores(false)},
+		"so would one after the activation":  {rollsBack, booted(2), reboot(nodemap.RebootNeeded), func(w *world) { w.Host.NeedsReboot = []string{"kernel"} }, restores(false)},
+		"they belong to a specialisation":    {rollsBack, runsGUI(4), oldSecretsOf(40), restores(true), booted(2), reboot(nodemap.RebootAlways), refused("changed only secrets")},
 	}.run(t, oldSecretsOf(4))
 }

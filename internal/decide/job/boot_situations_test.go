@@ -29,7 +29,7 @@ func TestWhenAHostReboots(t *testing.T) {
 		"a new init can't be":                 {needed, newInit, does("copy finalize reboot review")},
 		"a new init without a reboot":         {newInit, refused("needs a reboot")},
 		"a new init for the next boot":        {newInit, goal(job.GoalBoot), goesOn},
-		"a rollback to an older init":         {rollback, func(w *world) { w.Host.Interface, w.Host.ChosenInterface = "3", "2" }, refused("needs a reboot")},
+		"a rollback to an older init":         {rollsBack, func(w *world) { w.Host.Interface, w.Host.ChosenInterface = "3", "2" }, refused("needs a reboot")},
 		"the system was only switched to":     {always, upToDate, why("the host has not booted this system yet")},
 		"the system was booted":               {always, upToDate, booted(5), is(verdict.Unchanged), goal(job.GoalBoot), is(verdict.Unchanged)},
 		"it was booted and then left":         {always, booted(5), does("copy finalize reboot review")},

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -102,7 +103,7 @@ func TestLacksBootRoom(t *testing.T) {
 		{"--no-check", func(p *Plan) { p.NoCheck = true }, false, true, false},
 		{"no boot entry", func(p *Plan) { p.Phases = nil }, false, false, false},
 		{"an unknown installer", func(p *Plan) { p.Host.BootLayout.Installers[p.ToBoot()] = bootmenu.Installer{} }, false, false, true},
-		{"a rollback ends the outage first", func(p *Plan) { p.Rollback = &Rollback{}; p.Policy = PolicyOf(p.Options) }, false, true, false},
+		{"a rollback ends the outage first", func(p *Plan) { p.Rollback = &rollback.Request{}; p.Policy = PolicyOf(p.Options) }, false, true, false},
 		{"the entry follows a trial boot", func(p *Plan) { p.Phases = []Phase{LateFinalize} }, true, true, false},
 		{"a trial boot with room", func(p *Plan) { p.Host, p.Trial.On = smallBootPlan(2, 99).Host, true }, false, true, false},
 		{"an unreadable partition", func(p *Plan) { p.Host.BootLayout.Complete, p.Trial.On = false, true }, false, false, true},

@@ -40,8 +40,8 @@ func TestWaitingForAnotherDeploy(t *testing.T) {
 		"our own killed deploy":                    {locked, func(w *world) { w.Orphaned = true }, waits(0), takesOver(true), beside(false)},
 		"the deploy that runs us":                  {locked, nested, waits(0), takesOver(false), beside(true), unlocksEarly(false)},
 		"we have the lock":                         {locked, func(w *world) { w.Holds = true }, waits(0), beside(false)},
-		"a rollback":                               {locked, rollback, waits(time.Minute)},
-		"a rollback with --force-unlock":           {locked, rollback, func(w *world) { w.Rollback.TakeOver = true }, waits(0), takesOver(true)},
+		"a rollback":                               {locked, rollsBack, waits(time.Minute)},
+		"a rollback with --force-unlock":           {locked, rollsBack, func(w *world) { w.Rollback.TakeOver = true }, waits(0), takesOver(true)},
 		"an activation of this system is followed": {switching, waits(0), beside(true), locksInSwitch(false)},
 		"but no dump is made beside it":            {switching, dump, waits(10 * time.Minute)},
 		"an activation has ended":                  {switching, dump, func(w *world) { w.Host.Runs[0].State = "ended" }, waits(0)},
@@ -93,7 +93,7 @@ func TestOverwritingAColleague(t *testing.T) {
 		"a test leaves her boot entry alone": {goal(job.GoalTest), runs(3), goesOn},
 		"the goal boot doesn't":              {goal(job.GoalBoot), runs(3), is(verdict.Refused)},
 		"a push replaces nothing":            {goal(job.GoalPush), goesOn},
-		"a rollback is meant to":             {rollback, goesOn, records(system(4), true), records("bbbb", false)},
+		"a rollback is meant to":             {rollsBack, goesOn, records(system(4), true), records("bbbb", false)},
 		"an unchanged host keeps its record": {upToDate, records("bob", false)},
 		"the saved plan has refused it too": {savePlan, func(w *world) {
 			planned := w.Planned["web"]
@@ -105,7 +105,7 @@ func TestOverwritingAColleague(t *testing.T) {
 		"she runs a variant of our system": {runsGUI(5), func(w *world) { w.Host.Origins[0].System = system(50) }, goesOn},
 		"our boot entry exists already":    {goal(job.GoalBoot), boots(5), is(verdict.Unchanged)},
 		"a rollback leaves two systems":    {runs(5), rollbackTo(2), leaves(4), leaves(5)},
-		"a node without a map has no name": {rollback, records("web", true), func(w *world) { w.Rollback.NoMap = true }, records("web", false)},
+		"a node without a map has no name": {rollsBack, records("web", true), func(w *world) { w.Rollback.NoMap = true }, records("web", false)},
 		"a run without a source":           {func(w *world) { w.Source = nil }, goesOn, records("web", false)},
 	}.run(t, byAnn)
 }
@@ -130,13 +130,13 @@ func TestApplyingASavedPlan(t *testing.T) {
 		"but to another machine":                         {savePlan, upToDate, func(w *world) { w.Host.MachineID = "other" }, stale},
 		"a secret has changed":                           {passwordIs(host.SecretSame), savePlan, newPassword, stale},
 		"a step is new":                                  {savePlan, dump, checks(verdict.Stale)},
-		"the rollback's target is gone":                  {rollback, savePlan, goesOn, func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, 2, 3) }, stale},
+		"the rollback's target is gone":                  {rollsBack, savePlan, goesOn, func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, 2, 3) }, stale},
 		"a trial boot is no longer possible":             {trial(nodemap.TrialAuto), savePlan, goesOn, func(w *world) { w.Host.Trial.Passphrase = true }, stale},
 		"it never was":                                   {trial(nodemap.TrialAuto), container, savePlan, goesOn},
 		"a step is no longer due":                        {dump, savePlan, noSteps, checks(verdict.Stale)},
 		"only its secrets are left to apply":             {newPassword, savePlan, upToDate, goesOn},
 		"a profile":                                      {tools, planTools, goesOn},
-		"a profile's rollback has a new target":          {tools, noSystem, rollback, planTools, goesOn, func(w *world) { w.Host.Profiles[0].Generations[0].System = system(10) }, stale},
+		"a profile's rollback has a new target":          {tools, noSystem, rollsBack, planTools, goesOn, func(w *world) { w.Host.Profiles[0].Generations[0].System = system(10) }, stale},
 		"without a plan, only requirements count":        {dump, checks(""), func(w *world) { w.Steps = map[string]steps.Seen{"dump": {Obstacles: []string{"no such user"}}} }, checks(verdict.Unmet)},
 	}.run(t)
 }

@@ -8,14 +8,17 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/containers"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/stale"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // Known is all that a plan rests on, beside its job.
@@ -33,8 +36,10 @@ type Known struct {
 	Lineage map[string]Lineage
 	// Watched says that the rollout relies on the watch after this deploy.
 	Watched bool
+	// FirstProbe and OtherRollbacks let a rollback recognise another one that runs at the same time.
+	FirstProbe     *host.Host
+	OtherRollbacks []time.Time
 	Tenure
-	Overlap
 }
 
 // Plan is what a deploy does on a host. It never changes: when more is known, [Decide] makes a new one.
@@ -44,6 +49,11 @@ type Plan struct {
 	Known
 	// Assessment is that of the probe.
 	Assessment verdict.Assessment
+	Freeze     freeze.Plan
+	// Rollbacks has the targets of the verb rollback.
+	Rollbacks  rollback.Plan
+	Containers containers.Plan
+	Stale      stale.Plan
 	// Destination is the target of a rollback of the system.
 	Destination verdict.Destination
 	// Variant is what the host should run: that system, or a specialisation of it.
@@ -54,9 +64,9 @@ type Plan struct {
 	Trial  Trial
 	// Activates says that the running host switches to the system.
 	Activates bool
-	// AsWanted says in which way the host's system and profiles are as wanted already. It is empty if they aren't, if that can't be
-	// proved, or if a switch under way may change it.
-	AsWanted string
+	// IsUpToDate says that the host's system and profiles need nothing. It is false if that can't be proved, or if a switch under
+	// way may change it.
+	IsUpToDate bool
 	// SystemDue says that the NixOS system is not as wanted, and Targets are the other profiles.
 	SystemDue bool
 	Targets   []Target
@@ -82,33 +92,34 @@ func Decide(j Job, k Known) *Plan {
 	p := Begin(j)
 	p.Node = p.Node.PuttingAs(k.Host.Account)
 	p.Assessment = verdict.Assess(k.Host, j.Node.Ignores)
-	if p.Known = k; j.Goal == GoalVisit {
+	p.Known = k
+	p.Freeze = p.decideFreeze()
+	p.Rollbacks = j.decideRollback(k)
+	if j.Goal == GoalVisit {
+		p.Containers = p.decideContainers()
+		p.Stale = p.decideStale()
 		return p
 	}
 	p.End = p.firstRefusal(hostRefusals)
 	switch {
 	case p.End != nil || p.Node.NoSystem:
-	case p.Rollback != nil:
-		p.Destination = p.systemRollback(p.Host).to
+	case p.Rollbacks.System != nil:
+		p.Destination = p.Rollbacks.System.To
 		p.Node.Toplevel = storepath.MustParse(p.Destination.System)
 	case p.Goal == GoalSecrets: // its system is up to date, whichever it is
 		p.Node.Toplevel = storepath.MustParse(p.Host.Running)
 	}
 	p.Variant = p.chooseVariant()
-	p.Differences = verdict.Differences(p.ToRun(), p.ToBoot(), p.Host)
-	if p.IsFrozen() {
-		p.Differences = withoutRoutineEntry(p.Differences)
-	}
+	p.Differences = p.Freeze.Counting(verdict.Differences(p.ToRun(), p.ToBoot(), p.Host))
 	if p.forcesActivation() && !p.Node.NoSystem && !p.Needs(verdict.ActActivate) {
 		p.Differences = append(p.Differences, verdict.Difference{Kind: verdict.Forced})
 	}
 	p.Reboot = p.rebootReason()
 	p.Trial = p.trial()
 	p.Activates = p.activates()
-	p.AsWanted, p.Targets = p.asWanted(), p.targets()
-	if p.SystemDue = p.AsWanted == "" && !p.Node.NoSystem; p.ActivatesProfiles() && len(p.DueProfiles()) > 0 {
-		p.AsWanted = ""
-	}
+	p.Targets = p.targets()
+	p.SystemDue = !p.Node.NoSystem && !p.systemIsUpToDate()
+	p.IsUpToDate = p.systemIsUpToDate() && !(p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	p.Work = p.work()
 	p.Secrets = secrets.Decide(p.secretsInputs())
 	if p.HasSteps() {
@@ -116,12 +127,16 @@ func Decide(j Job, k Known) *Plan {
 		p.Before = steps.Due(node, steps.Before, p.Work, p.Steps)
 		p.After = steps.Due(node, steps.After, p.Work, p.Steps)
 	}
+	p.Containers = p.decideContainers()
+	p.Stale = p.decideStale()
 	p.Phases = p.phases()
 	if p.End == nil {
 		p.End = p.admit()
 	}
-	p.spareIfUntouched()
-	p.End = cmp.Or(p.unclearRun(), p.End)
+	if p.Rollbacks.TouchesNothing() && (p.End == nil || p.End.Verdict == verdict.Unchanged) {
+		p = p.untouched()
+	}
+	p.End = cmp.Or(p.Rollbacks.UnclearRun(), p.End)
 	if why := p.movedSincePlan(); why != nil {
 		p.End, p.Detail, p.Notes = ends(verdict.Stale, why), "", nil
 	}
@@ -143,25 +158,37 @@ func (p *Plan) Copies() bool {
 	return p.Goal != GoalSecrets && (!p.Host.Valid || len(p.HostNeeds()) > 0)
 }
 
-func (p *Plan) asWanted() string {
+// systemIsUpToDate reports whether the goal leaves nothing to do about the NixOS system.
+func (p *Plan) systemIsUpToDate() bool {
 	runs, boots := !p.Needs(verdict.ActActivate), !p.Needs(verdict.ActBootEntry)
+	hasOtherWork := p.Needs(verdict.ActCopy) || p.Needs(verdict.ActSteps) || p.Reboot.IsDue()
 	switch {
 	case p.Goal == GoalSecrets:
-		return "keeps its system"
-	case p.Needs(verdict.ActCopy) || p.Needs(verdict.ActSteps) || verdict.UnderWay(p.Host) || p.Reboot.IsDue():
-		return ""
-	case p.Goal == GoalSwitch && p.Node.NoSystem:
-		return "the profiles are up to date"
-	case p.Goal == GoalTest && runs:
-		return "already runs this system"
-	case p.Goal == GoalBoot && boots:
-		return fmt.Sprintf("generation %d already boots", p.Host.Generation)
-	case p.Goal == GoalSwitch && runs && boots && p.Variant.Name != "":
-		return fmt.Sprintf("already boots generation %d and runs its specialisation %q", p.Host.Generation, p.Variant.Name)
-	case p.Goal == GoalSwitch && runs && boots:
-		return fmt.Sprintf("generation %d already runs and boots", p.Host.Generation)
+		return true
+	case hasOtherWork || verdict.UnderWay(p.Host):
+		return false
+	case p.Goal == GoalTest:
+		return runs
+	case p.Goal == GoalBoot:
+		return boots
+	case p.Goal == GoalSwitch:
+		return p.Node.NoSystem || (runs && boots)
 	}
-	return ""
+	return false
+}
+
+func (p *Plan) describeUpToDate() string {
+	switch {
+	case p.Node.NoSystem:
+		return "the profiles are up to date"
+	case p.Goal == GoalTest:
+		return "already runs this system"
+	case p.Goal == GoalBoot:
+		return fmt.Sprintf("generation %d already boots", p.Host.Generation)
+	case p.Variant.Name != "":
+		return fmt.Sprintf("already boots generation %d and runs its specialisation %q", p.Host.Generation, p.Variant.Name)
+	}
+	return fmt.Sprintf("generation %d already runs and boots", p.Host.Generation)
 }
 
 // admit describes the host, and ends the deploy if the host refuses it or needs none.
@@ -178,9 +205,7 @@ func (p *Plan) admit() *verdict.Decision {
 	}
 	p.note(p.Secrets.SharedNote())
 	end := p.firstRefusal(planRefusals)
-	if end == nil || end.Cause.Kind != cause.Frozen {
-		p.note(p.freezeNote())
-	}
+	p.note(p.Freeze.Notes(end)...)
 	switch {
 	case end != nil:
 		return end
@@ -193,22 +218,24 @@ func (p *Plan) admit() *verdict.Decision {
 		return ends(verdict.Unchanged, "")
 	}
 	p.note(p.rollbackNotes()...)
+	p.note(p.rejectedNotes()...)
 	p.note(p.Secrets.MissingNote(), p.Secrets.UndrainedNote(p.Before))
 	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), p.unprotectedNote(), p.bootNote(), p.keepDaysNote())
-	if len(h.FailedUnits) > 0 && (p.AsWanted != "" || !p.Needs(verdict.ActActivate)) { // an activation names them itself
+	if len(h.FailedUnits) > 0 && (p.IsUpToDate || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
-		if p.Secrets.Due || p.AsWanted == "" || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them
+		if p.Secrets.Due || !p.IsUpToDate || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them
 			what = "failed before this deploy: "
 		}
 		p.note(what + strings.Join(h.FailedUnits, ", "))
 	}
-	if p.Detail = p.AsWanted; p.Detail == "" {
+	if !p.IsUpToDate {
 		if h.Wrapped && p.SystemDue && p.Goal.Boots() && p.Policy.BringsSystem {
 			p.note("deploy-rs can't roll back to a system that deploy-ssh has deployed; if you return to deploy-rs, first deploy the same system with it")
 		}
 		p.Detail = p.describeDifference()
 		return nil
 	}
+	p.Detail = p.describeUpToDate()
 	p.note(h.Restarts())
 	if p.Assessment.RebootHelps {
 		p.note(p.RebootAdvice(h))
@@ -216,7 +243,7 @@ func (p *Plan) admit() *verdict.Decision {
 	switch {
 	case p.Secrets.Due:
 		p.Detail += ", but " + p.Secrets.Describe()
-	case p.StaleDue():
+	case p.Stale.IsDue:
 		p.Detail += ", but has stale services"
 	case len(p.Before)+len(p.After) == 0 && !p.maintainsBoot():
 		return ends(verdict.Unchanged, "")

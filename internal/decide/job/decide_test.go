@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -58,8 +59,8 @@ func TestDescribeDifference(t *testing.T) {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 		// Nothing is left to do only where all of it is proven.
-		if done := tt.want == "already runs and boots this system"; (p.AsWanted != "") != done {
-			t.Errorf("%s: already done: %q", tt.name, p.AsWanted)
+		if done := tt.want == "already runs and boots this system"; p.IsUpToDate != done {
+			t.Errorf("%s: already done: %t", tt.name, p.IsUpToDate)
 		}
 	}
 }
@@ -194,7 +195,7 @@ func TestRollbackOfSecretsNeedsAnActivation(t *testing.T) {
 		h.Running, h.Profile, h.BootEntry, h.Loader, h.Chosen, h.OldSecrets = newSystem, newSystem, newSystem, "grub", newSystem, newSystem
 	})
 	for goal, refused := range map[Goal]bool{GoalSwitch: false, GoalBoot: true} {
-		if end := decide(Options{Goal: goal, Rollback: &Rollback{}}, h).End; (end != nil && end.Verdict == verdict.Refused) != refused {
+		if end := decide(Options{Goal: goal, Rollback: &rollback.Request{}}, h).End; (end != nil && end.Verdict == verdict.Refused) != refused {
 			t.Errorf("--goal %s: %+v", goal, end)
 		}
 	}

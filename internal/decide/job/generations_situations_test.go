@@ -53,7 +53,7 @@ func TestWhichGenerationsADeployDeletes(t *testing.T) {
 		"0 keeps all":                     {keep(0), does("copy switch review finalize")},
 		"the new system has not run":      {goal(job.GoalBoot), deletes("[]")},
 		"it has no boot entry":            {goal(job.GoalTest), deletes("[]")},
-		"a rollback":                      {rollback, deletes("[]")},
+		"a rollback":                      {rollsBack, deletes("[]")},
 		"an unchanged host":               {upToDate, is(verdict.Unchanged)},
 		"an unchanged host with the flag": {upToDate, keep(2), does("review tidy")},
 		"a saved plan names fewer":        {func(w *world) { w.Planned = map[string]report.Planned{"web": {RemovedGenerations: []int{1}}} }, deletes("[1]")},
@@ -62,7 +62,7 @@ func TestWhichGenerationsADeployDeletes(t *testing.T) {
 
 func TestWhereARollbackGoes(t *testing.T) {
 	target := question("target", func(p *job.Plan) int { return p.Destination.Generation })
-	offers := question("offered", func(p *job.Plan) string { return fmt.Sprint(p.Candidates()) })
+	offers := question("offered", func(p *job.Plan) string { return fmt.Sprint(p.Rollbacks.Candidates()) })
 	purpose := question("purpose", func(p *job.Plan) host.ChangePurpose { return p.SystemChange("id").Purpose })
 	failed := func(numbers ...int) move {
 		return func(w *world) {
@@ -71,7 +71,7 @@ func TestWhereARollbackGoes(t *testing.T) {
 			}
 		}
 	}
-	keepsRestored := question("the deploy was undone already", (*job.Plan).KeepsRestored)
+	keepsRestored := question("the deploy was undone already", func(p *job.Plan) bool { return p.Rollbacks.KeepsRestored() })
 	staged := all(runs(3), booted(3), func(w *world) { w.Host.LinkOrder.Staged = true })
 	deleted := func(n int) move {
 		return func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, n-1, n) }
@@ -103,7 +103,7 @@ func TestWhereARollbackGoes(t *testing.T) {
 			w.Host.Changes = []host.Change{{Step: host.ChangeActivates, Deploy: "last", System: system(5), Before: onGeneration(4)}}
 		}, target(4), is(verdict.Unchanged), keepsRestored(true)},
 		"a deploy is no rollback": {func(w *world) { w.Rollback = nil }, offers("[]"), purpose(""), keepsRestored(false)},
-	}.run(t, rollback)
+	}.run(t, rollsBack)
 }
 
 func TestWhichGenerationsDiffCompares(t *testing.T) {

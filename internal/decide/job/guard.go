@@ -14,9 +14,6 @@ const guardWait = 15 * time.Minute
 // CanHaveGuard reports whether the host can undo the deploy by itself. That takes root and systemd, and a connection to lose.
 func (p *Plan) CanHaveGuard() bool { return p.CanHold() && !p.Here && p.Settings.ConfirmTime() > 0 }
 
-// ForcesUnlock reports whether the run waits for no other deploy.
-func (p *Plan) ForcesUnlock() bool { return p.Rollback != nil && p.Rollback.TakeOver }
-
 // HoldID is the deploy under whose lock the one with this id works.
 func (p *Plan) HoldID(id string) string {
 	if p.Nested {
@@ -39,7 +36,7 @@ func (p *Plan) AbandonedGuards() []host.Guard {
 func (p *Plan) leavesAlone(guard host.Guard) bool {
 	isRefused := p.End != nil && !p.End.Verdict.Good()
 	switch {
-	case guard.OfSystem && p.ForcesUnlock(): // see [Plan.StopsSwitch]
+	case guard.OfSystem && p.Rollback.ForcesUnlock(): // see [Plan.StopsSwitch]
 		return true
 	case guard.Acts:
 		return false

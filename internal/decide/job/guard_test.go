@@ -3,6 +3,7 @@ package job
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -19,7 +20,7 @@ func TestWhichGuardsADeployClears(t *testing.T) {
 	}
 	locked := func(p *Plan) { p.Host.Hold = &host.Hold{Run: "b"} }
 	refused := func(p *Plan) { p.End = ends(verdict.Refused, "") }
-	forces := func(p *Plan) { p.Rollback = &Rollback{TakeOver: true}; p.Policy = PolicyOf(p.Options) }
+	forces := func(p *Plan) { p.Rollback = &rollback.Request{TakeOver: true}; p.Policy = PolicyOf(p.Options) }
 	type changes = []func(*Plan)
 	for name, c := range map[string]struct {
 		guard   host.Guard

@@ -55,7 +55,7 @@ func (p *Plan) Awaited() (what string, limit time.Duration) {
 
 // TakesOver reports whether the deploy takes the host from one that holds it.
 func (p *Plan) TakesOver() bool {
-	return p.Host.Hold != nil && !p.Nested && (p.Orphaned || p.ForcesUnlock())
+	return p.Host.Hold != nil && !p.Nested && (p.Orphaned || p.Rollback.ForcesUnlock())
 }
 
 // BesideAnother reports whether another deploy, or an activation that it has left behind, was still at work on the host when this

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
 // Options are what the operator asks of all nodes of a run.
@@ -41,7 +41,7 @@ type Options struct {
 	// Ciphertexts has the digests of the encrypted files that the run has read, by path.
 	Ciphertexts map[string]string
 	// Rollback, if not nil, takes hosts to an earlier generation of their own instead of to their node's toplevel.
-	Rollback *Rollback
+	Rollback *rollback.Request
 	// Source is what hosts remember of this run, and what protects the work of others; nil for neither.
 	Source *Source
 	// RunRecord is what hosts remember about the run as a whole; nil unless it deploys systems.
@@ -84,34 +84,6 @@ func DefaultLimits() Limits {
 		LockAttempts: 60, LockInterval: time.Second,
 		Finalize: 5 * time.Minute, Reconnect: 5 * time.Minute, Reboot: 10 * time.Minute, ProbeAge: DefaultProbeAge,
 	}
-}
-
-// Rollback names the generation to go back to.
-type Rollback struct {
-	// To is its number; 0 lets the host's history decide.
-	To int
-	// Retried has, by node, the generation that a failed rollback was to reach. "The previous one" may by now be the
-	// system that it has left. To wins.
-	Retried map[string]int
-	// TakeOver takes hosts from the deploys that hold them.
-	TakeOver bool
-	// Started is when the operator started the rollback.
-	Started time.Time
-	// Undo, if not nil, has what the run that is being undone did, by node.
-	Undo map[string]PastDeploy
-	// Bystanders are the hosts that a bare --run only reads, because they may show a newer run.
-	Bystanders []*Plan
-	// Unnamed are the nodes that go back only if they have the last change.
-	Unnamed []string
-	// LastDeploy is what this machine's last deploy did, by node. It stands in for hosts that can't be read.
-	LastDeploy map[string]lastchange.Deploy
-	// Evidence is what is known before the hosts answer. Decision is nil until the fleet has read them all.
-	Evidence lastchange.Evidence
-	Decision *lastchange.Decision
-	// NoMap says that the node is not from a map, so that its host must not remember its name.
-	NoMap bool
-	// CanaryGiven and MaxFailuresGiven say that these stop rules are from the command line, and not from the map.
-	CanaryGiven, MaxFailuresGiven bool
 }
 
 // Source says who deploys, and what the systems were made from.
@@ -176,9 +148,6 @@ func RebootMode(goal Goal, flags nodemap.Deploy, node nodemap.Node) nodemap.Rebo
 	}
 	return nodemap.RebootNever
 }
-
-// Generation is the one that a rollback goes to; 0 lets the host's history decide.
-func (j *Job) Generation() int { return cmp.Or(j.Rollback.To, j.Rollback.Retried[j.Node.Name]) }
 
 // MakesRun reports whether the host should run the wanted system in the end, by an activation or by a reboot.
 func (j *Job) MakesRun() bool { return j.Goal.Activates() || j.RebootMode != nodemap.RebootNever }

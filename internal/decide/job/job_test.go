@@ -25,7 +25,7 @@ func TestWhatAJobBrings(t *testing.T) {
 	situations{
 		"a deploy":            {bringsSystem(true), placesSecrets(true), probeAge(time.Minute), copies(false), uncopied, copies(true)},
 		"a saved plan":        {savePlan, probeAge(5 * time.Second)},
-		"a rollback":          {rollback, bringsSystem(false), placesSecrets(false), reboot(nodemap.RebootNeeded), placesSecrets(true)},
+		"a rollback":          {rollsBack, bringsSystem(false), placesSecrets(false), reboot(nodemap.RebootNeeded), placesSecrets(true)},
 		"the verb secrets":    {goal(job.GoalSecrets), uncopied, bringsSystem(false), copies(false), activates(4)},
 		"a step's program":    {upToDate, program, does("checks copy warm review"), noSteps, copies(false)},
 		"that step isn't due": {upToDate, program, func(w *world) { w.node.After[0].Always = false }, installLoader, does("checks review finalize")},

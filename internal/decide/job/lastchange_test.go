@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -35,7 +36,9 @@ func broughtBy(run host.RunRecord) move {
 }
 
 // survey decides with what web shows.
-func survey(w *world) { w.Rollback.Decision = w.Rollback.Decide([]*job.Plan{w.plan()}, nil) }
+func survey(w *world) {
+	w.Rollback.Decision = w.Rollback.Survey([]rollback.Plan{w.plan().Rollbacks}, nil)
+}
 
 func dbHas(run host.RunRecord) move {
 	return func(w *world) {
@@ -45,7 +48,7 @@ func dbHas(run host.RunRecord) move {
 
 func firstLines(want string) move {
 	return func(w *world) {
-		lines := w.Rollback.Describe(func(node string) string { return "rollback " + node })
+		lines := w.Rollback.Announce(func(node string) string { return "rollback " + node })
 		if got := strings.Join(lines, "\n"); !regexp.MustCompile(want).MatchString(got) {
 			w.t.Errorf("got %q, want %q", got, want)
 		}
@@ -77,12 +80,12 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 	failedToday := func(w *world) { w.Rollback.Evidence.Attempt = &lastchange.Attempt{ID: "failed", Time: today} }
 	switchedToday := func(w *world) { w.Host.Generations[3].Time = today }
 	unread := func(w *world) {
-		db := &job.Plan{Job: job.Job{Options: job.Options{Source: w.Source}, Node: nodemap.Node{Name: "db", NoSystem: true}}, Known: job.Known{At: today}}
-		w.Rollback.Decision = w.Rollback.Decide([]*job.Plan{db}, []nodemap.Node{w.node})
+		db := job.Decide(job.New(w.Options, nodemap.Node{Name: "db", NoSystem: true}, false), job.Known{At: today}).Rollbacks
+		w.Rollback.Decision = w.Rollback.Survey([]rollback.Plan{db}, []nodemap.Node{w.node})
 	}
 	allUnread := func(w *world) {
 		w.Rollback.Evidence.Deploys = nil
-		w.Rollback.Decision = w.Rollback.Decide(nil, []nodemap.Node{w.node})
+		w.Rollback.Decision = w.Rollback.Survey(nil, []nodemap.Node{w.node})
 	}
 	undoneByTimer := func(w *world) {
 		w.Host.Changes = []host.Change{{Step: host.ChangeActivates, Deploy: "last", System: system(5), Before: onGeneration(4), Run: &older}}
@@ -90,8 +93,8 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 	ownCommit := func(w *world) { w.Source.Revisions = map[string]*host.Revision{"db": {Commit: "b"}} }
 	isGuess := question("a guess", func(p *job.Plan) bool { return p.Rollback.Decision.IsGuess })
 	needsSurvey := question("needs a survey", func(p *job.Plan) bool { return p.Rollback.NeedsSurvey() })
-	depends := question("depends on the survey", (*job.Plan).DependsOnSurvey)
-	isSpared := question("announced as staying", func(p *job.Plan) bool { return p.IsSpared() })
+	depends := question("depends on the survey", func(p *job.Plan) bool { return p.Rollbacks.DependsOnSurvey() })
+	isSpared := question("announced as staying", func(p *job.Plan) bool { return p.Rollback.Spares(p.Node.Name) })
 	stays, alone, both := all(is(verdict.Unchanged), because(cause.Spared)), firstLines("on web\n"), firstLines("on web, db$")
 	situations{
 		"it has the change":              {broughtBy(last), survey, goesTo(3), firstLines("^undoing commit b, deployed by ann_ at 2026-.*, on web, db$")},
@@ -129,7 +132,7 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		"but its own has failed":          {failedLate(4), dbHas(runOf("oldest", 99, 0, 13)), failedToday, survey, goesTo(3)},
 
 		"one survey is enough":  {broughtBy(last), needsSurvey(true), isSpared(false), survey, needsSurvey(false), depends(false), isSpared(false)},
-		"named nodes need none": {rollback, needsSurvey(false)},
+		"named nodes need none": {rollsBack, needsSurvey(false)},
 		"the survey spares it":  {broughtBy(older), survey, depends(true), isSpared(true)},
 		"the survey refuses it": {broughtBy(last), failedToday, survey, depends(true), firstLines("^your last deploy changed none")},
 
@@ -140,7 +143,7 @@ func TestWhatAHostShowsOfTheLastChange(t *testing.T) {
 		"a report tells what it has":       {reported("web", ""), unread, both, isGuess(false)},
 	}.run(t, func(w *world) {
 		w.Source = &job.Source{}
-		w.Rollback = &job.Rollback{Unnamed: []string{"web", "db"}}
+		w.Rollback = &rollback.Request{Unnamed: []string{"web", "db"}}
 	}, dbHas(last))
 }
 
@@ -174,7 +177,7 @@ func TestTheLastChangeOfANodeWithAProfile(t *testing.T) {
 		"another host has the change": {broughtBy(older), profileBy(older), dbHas(last), survey, withoutSystem(false), because(cause.Spared)},
 	}.run(t, tools, func(w *world) {
 		w.node.ProfilesOrder = []string{nodemap.SystemProfile, "tools"}
-		w.Rollback = &job.Rollback{Unnamed: []string{"web", "db"}}
+		w.Rollback = &rollback.Request{Unnamed: []string{"web", "db"}}
 	})
 }
 
@@ -182,12 +185,12 @@ func TestUndoingARunThatTheHostsShow(t *testing.T) {
 	const ours, theirs = "20260101T100000.000Z-1", "20260101T110000.000Z-2"
 	named := func(name string) move {
 		return func(w *world) {
-			w.Rollback.Undo = map[string]job.PastDeploy{}
+			w.Rollback.Undo = map[string]rollback.PastDeploy{}
 			w.Rollback.Evidence.Given = &lastchange.Attempt{ID: name}
 		}
 	}
 	bare := all(named(ours), func(w *world) {
-		w.Rollback.Undo["web"] = job.PastDeploy{Parts: map[string]verdict.Reported{nodemap.SystemProfile: {ID: ours}}}
+		w.Rollback.Undo["web"] = rollback.PastDeploy{Parts: map[string]verdict.Reported{nodemap.SystemProfile: {ID: ours}}}
 		w.Rollback.Evidence.Given.Time = today.Add(-2 * time.Hour)
 	})
 	isUsageError := question("a usage error", func(p *job.Plan) bool { return p.Rollback.LacksRun() })
@@ -202,5 +205,5 @@ func TestUndoingARunThatTheHostsShow(t *testing.T) {
 		"that one has been undone":       {newer, recorded("repair", 4, 3, host.ForRollback), bare, survey, is(verdict.Unchanged)},
 		"an earlier release's is newer":  {broughtBy(runOf(theirs, 1, 0, 0)), bare, survey, refused("leave out --run"), omits(theirs)},
 		"a host makes up a name":         {broughtBy(runOf("x; reboot", 1, 4, 0)), named(""), survey, because(cause.UnknownRun), omits("reboot")},
-	}.run(t, rollback)
+	}.run(t, rollsBack)
 }

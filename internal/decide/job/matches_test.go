@@ -118,7 +118,7 @@ func TestReplacingAColleaguesProfile(t *testing.T) {
 		"we have no revision":         {func(w *world) { w.Source.Revisions = nil }, goesOn},
 		"this goal leaves profiles":   {goal(job.GoalPush), omits(named)},
 		"the profile stays":           {stays, omits(named), updatesRecords("deployed")},
-		"a rollback is meant to":      {noSystem, rollback, goesOn, omits(named), leaves(true)},
+		"a rollback is meant to":      {noSystem, rollsBack, goesOn, omits(named), leaves(true)},
 		"she has rolled ours back":    {pulled, restored(13), because(cause.OthersRollback)},
 		"a commit from before that":   {pulled, restored(14), older, because(cause.OthersRollback)},
 		"a fix":                       {pulled, restored(14), goesOn},

@@ -49,11 +49,11 @@ func (p *Plan) protects(theirs host.Origin, reason string) *verdict.Decision {
 
 // Stamp is what the host remembers of this deploy; empty if it brings no system, as with --keep-generations alone.
 func (p *Plan) Stamp(now time.Time) string {
-	if p.Source == nil || p.AsWanted != "" {
+	if p.Source == nil || p.IsUpToDate {
 		return ""
 	}
 	s := host.Stamp{Deployer: p.Source.Deployer, Node: p.Node.Name, Time: now.UTC().Truncate(time.Second)}
-	if p.Rollback == nil {
+	if p.Policy.ProtectsOthersWork {
 		s.Revision = p.Source.Revisions[p.Node.Name]
 		s.Branch = p.Source.Branch
 		s.Checks = p.checkDigests()
@@ -65,7 +65,7 @@ func (p *Plan) Stamp(now time.Time) string {
 			s.Left = append(s.Left, verdict.ProfileSnapshot(p.Host.ProfileNamed(t.Name)).Running)
 		}
 	}
-	if p.Rollback != nil && p.Rollback.NoMap {
+	if p.Rollback.LacksMap() {
 		s.Node = ""
 	}
 	return s.Line()

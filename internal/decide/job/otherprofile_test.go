@@ -16,7 +16,7 @@ func TestRollbackOfAHostThatCominManages(t *testing.T) {
 		"we have replaced its system": {afterComin, goesOn, activates(9), says("from another profile")},
 		"its system runs":             {runs(9), refused(`in the profile "comin"`)},
 		"--to chooses a generation":   {runs(9), rollbackTo(3), goesOn, goesTo(3)},
-	}.run(t, rollback, func(w *world) {
+	}.run(t, rollsBack, func(w *world) {
 		w.Host.OtherProfiles = []host.Generation{{Label: "comin", System: system(9), Time: today}}
 	})
 }

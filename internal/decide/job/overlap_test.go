@@ -11,16 +11,16 @@ import (
 func TestAfterAColleaguesRollbackOfAProfile(t *testing.T) {
 	target := question("target", func(p *job.Plan) int { return p.Target("tools").Chosen })
 	firstSaw := func(id, state string) move {
-		return func(w *world) { w.First.Profiles[0].Run = &host.ProfileRun{ID: id, State: state} }
+		return func(w *world) { w.FirstProbe.Profiles[0].Run = &host.ProfileRun{ID: id, State: state} }
 	}
 	situations{
 		"it had ended":                   {firstSaw("theirs", "ended"), target(1)},
 		"it was still running":           {firstSaw("theirs", "running"), target(2)},
 		"another activation was running": {firstSaw("third", "running"), target(1)},
-		"it had the lock":                {func(w *world) { w.First.Hold = &host.Hold{Run: "theirs"} }, target(2)},
-		"it came after our first probe":  {func(w *world) { w.First.Profiles[0].Changes = nil }, target(2)},
-	}.run(t, tools, noSystem, toolsRolledBack, rollback, func(w *world) {
-		w.First = &host.Host{State: host.State{Profiles: slices.Clone(w.Host.Profiles)}}
+		"it had the lock":                {func(w *world) { w.FirstProbe.Hold = &host.Hold{Run: "theirs"} }, target(2)},
+		"it came after our first probe":  {func(w *world) { w.FirstProbe.Profiles[0].Changes = nil }, target(2)},
+	}.run(t, tools, noSystem, toolsRolledBack, rollsBack, func(w *world) {
+		w.FirstProbe = &host.Host{State: host.State{Profiles: slices.Clone(w.Host.Profiles)}}
 	})
 }
 

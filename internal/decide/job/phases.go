@@ -103,7 +103,7 @@ func (p *Plan) phases() []Phase {
 	add(Before, true)
 	all = append(all, p.profilePhases(FirstProfiles)...)
 	add(Switch, p.SystemDue && p.Activates)
-	add(Restart, secrets || p.StaleDue() || p.RestartsStale() && p.SystemDue && p.Activates)
+	add(Restart, secrets || p.Stale.IsDue || p.Stale.Restarts && p.SystemDue && p.Activates)
 	all = append(all, p.profilePhases(Profiles)...)
 	add(After, !reboots && !stepsComeLast)
 	add(Review, p.FinishesSteps() && !reviewsLate && !stepsComeLast)
@@ -134,7 +134,7 @@ func (p *Plan) Actions() []verdict.Action {
 		}
 	}
 	add(verdict.ActCopy, p.Takes(Copy) && (p.Needs(verdict.ActCopy) || p.Policy.Supplies && len(p.DueProfiles()) > 0))
-	add(verdict.ActSecrets, p.Secrets.Due && (p.Needs(verdict.ActSecrets) || p.AsWanted != "" || p.Policy.RestoresSecrets))
+	add(verdict.ActSecrets, p.Secrets.Due && (p.Needs(verdict.ActSecrets) || p.IsUpToDate || p.Policy.RestoresSecrets))
 	add(verdict.ActActivate, p.Takes(Switch) && p.Needs(verdict.ActActivate))
 	add(verdict.ActProfiles, p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	add(verdict.ActSteps, (p.Takes(After) || p.Takes(AfterRollback)) && p.Needs(verdict.ActSteps))

@@ -30,13 +30,13 @@ func TestPhasesAndTheirActions(t *testing.T) {
 		"a switch":                    {everything, does("checks copy secrets dump drain switch restart tools health review finalize tidy"), inOrder},
 		"a needed reboot":             {everything, newKernel, reboot(nodemap.RebootNeeded), does("checks copy secrets dump drain switch restart finalize reboot tools health review tidy"), inOrder},
 		"a trial boot":                {everything, trial(nodemap.TrialAuto), does("checks copy dump drain reboot tools health review finalize tidy"), inOrder},
-		"a rollback by a reboot":      {everything, rollback, always, does("checks copy dump drain finalize reboot health review"), inOrder},
-		"one without steps":           {rollback, noSteps, does("copy switch finalize")},
+		"a rollback by a reboot":      {everything, rollsBack, always, does("checks copy dump drain finalize reboot health review"), inOrder},
+		"one without steps":           {rollsBack, noSteps, does("copy switch finalize")},
 		"a build on the host":         {builds(true), upToDate, newPassword, builds(false)},
 		"a check is no action":        {health, actions("[activate boot-entry]")},
-		"unfinished steps":            {health, unfinishedDump(4), rollback, actions("[activate steps boot-entry]"), noSteps, actions("[activate boot-entry]")},
+		"unfinished steps":            {health, unfinishedDump(4), rollsBack, actions("[activate steps boot-entry]"), noSteps, actions("[activate boot-entry]")},
 		"--no-secrets":                {newPassword, noSecrets, actions("[activate boot-entry]")},
 		"a test activates no profile": {tools, goal(job.GoalTest), actions("[copy activate]"), runs(5), is(verdict.Unchanged), actions("[]")},
-		"a profile's rollback":        {tools, noSystem, rollback, actions("[profiles]")},
+		"a profile's rollback":        {tools, noSystem, rollsBack, actions("[profiles]")},
 	}.run(t)
 }

@@ -100,13 +100,13 @@ func (p *Plan) movedSincePlan() message.Text {
 		return message.Of(moved.String())
 	case p.Rollback != nil && p.Destination.System != planned.Wanted:
 		return message.Of(fmt.Sprintf("it would roll back to %s (in the plan: %s)", cmp.Or(p.Destination.System, "no generation"), planned.Wanted))
-	case p.Rollback != nil && len(planned.Profiles) == 1 && p.profileRollback(p.Host.ProfileNamed(planned.Profiles[0].Name)).to.System != planned.Profiles[0].Wanted:
+	case len(planned.Profiles) == 1 && p.Rollbacks.HasOtherTarget(planned.Profiles[0].Name, planned.Profiles[0].Wanted):
 		return message.Of("its profile " + planned.Profiles[0].Name + " would roll back to another generation than in the plan")
 	case planned.TrialBoot != nil && planned.TrialBoot.Protection == report.TrialFull && p.Trial.Unprotected != "":
 		return message.Of("the plan has a trial boot, but now " + p.unprotectedNote())
 	// A host that is as wanted by now stays as it is, whoever changed it. So a plan that was applied
 	// in part can be applied again. It must be the same machine.
-	case p.AsWanted != "" && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:
+	case p.IsUpToDate && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:
 		return nil
 	}
 	then := host.Host{State: planned.Now.State, Identity: planned.Now.Identity}

@@ -36,17 +36,14 @@ func (j *Job) withoutSystem() {
 	}
 }
 
-// Profiles are those that the job is about. The rollback of a named node takes one thing back, because the generation before
-// may be another deploy's for each.
+// Profiles are those that the job is about.
 func (j *Job) Profiles() []nodemap.Profile {
-	if j.Goal == GoalSecrets || (j.rollsBackSystem() && !j.undoesChange()) {
+	takesOnlySystem := !j.Node.NoSystem && j.Rollback.TakesOnePart(j.Node.Name)
+	if j.Goal == GoalSecrets || takesOnlySystem {
 		return nil
 	}
 	return j.Node.Profiles
 }
-
-// undoesChange reports whether the job is a rollback that takes back whatever a run or the last change has done to the node.
-func (j *Job) undoesChange() bool { return j.UndoesRun() || j.MaySpare() }
 
 // ProfileNames are those of [Job.Profiles].
 func (j *Job) ProfileNames() []string {
@@ -60,15 +57,12 @@ func (p *Plan) targets() []Target {
 	var all []Target
 	for _, profile := range p.Profiles() {
 		t, has := Target{Profile: profile, Wanted: profile.Package.String()}, p.Host.ProfileNamed(profile.Name)
-		if p.Rollback != nil {
-			r := p.profileRollback(has)
-			// A profile that can't be read refuses the node, but must not keep a bad system in place.
-			mayBeLeftOut := has.Unread == "" || (p.MaySpare() && !p.Node.NoSystem)
-			if p.undoesChange() && r.staysOut() && mayBeLeftOut {
+		if target, hasTarget := p.Rollbacks.Profile(profile.Name); hasTarget {
+			if !p.Rollbacks.Includes(profile.Name) {
 				continue
 			}
-			t.Wanted, t.Chosen = r.to.System, r.to.Generation
-			t.Restored = r.to.Rule == verdict.Restored
+			t.Wanted, t.Chosen = target.To.System, target.To.Generation
+			t.Restored = target.To.Rule == verdict.Restored
 		}
 		t.Difference = verdict.ProfileDifference(t.Kind, t.Wanted, has)
 		if t.Difference == "" && p.forcesActivation() {
@@ -99,7 +93,7 @@ func (p *Plan) changesProfiles() bool {
 
 // HostNeeds are the store paths that the host needs beside its system. A system's activation can make any profile due.
 func (p *Plan) HostNeeds() []nodemap.Need {
-	if len(p.Targets) == 0 || p.AsWanted != "" || len(p.DueProfiles()) == 0 && !p.SystemDue {
+	if len(p.Targets) == 0 || p.IsUpToDate || len(p.DueProfiles()) == 0 && !p.SystemDue {
 		return p.StepNeeds()
 	}
 	return append(p.Node.ProfileNeeds(), p.StepNeeds()...)
@@ -107,11 +101,8 @@ func (p *Plan) HostNeeds() []nodemap.Need {
 
 // admitProfiles ends the deploy if the host can't have one of the profiles.
 func (p *Plan) admitProfiles() *verdict.Decision {
-	if p.Rollback != nil && len(p.Targets) > 1 && !p.undoesChange() {
-		return refuses("the node has several profiles; choose the one to roll back, for example --on "+p.Node.Name+"."+p.Targets[0].Name, cause.WhichProfile)
-	}
-	if p.Rollback != nil && p.Node.NoSystem && !p.ActivatesProfiles() {
-		return refuses("--goal doesn't apply to the rollback of a profile; leave it out", 0)
+	if refusal := p.Rollbacks.SelectionRefusal(p.ActivatesProfiles()); refusal != nil {
+		return refusal
 	}
 	// Nothing here reads the units, so nobody would know whether the host may return to its pool.
 	if p.Node.NoSystem && p.FinishesSteps() && slices.ContainsFunc(p.Host.OpenSteps, func(s host.OpenStep) bool { return s.System != "" }) {
@@ -124,21 +115,17 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 		return ends(verdict.WrongHost, "the host is a Mac that deploy-ssh has never deployed as this node, so it may be the wrong machine")
 	}
 	for _, t := range p.Targets {
-		has := p.Host.ProfileNamed(t.Name)
-		switch why := verdict.ProfileObstacle(t.Profile, p.Host); {
-		case why != "":
-			return refuses(message.EndingIn("the profile "+t.Name+" "+why, has.Unread), cause.UnfitProfile)
-		case p.Rollback == nil:
-		case has.Unread != "":
-			return refuses(message.EndingIn("the profile "+t.Name+" "+t.Difference, has.Unread), cause.UnfitProfile)
-		case t.Chosen == 0:
-			return p.profileRollback(has).refusal(p.Generation())
+		if why := verdict.ProfileObstacle(t.Profile, p.Host); why != "" {
+			return refuses(message.EndingIn("the profile "+t.Name+" "+why, p.Host.ProfileNamed(t.Name).Unread), cause.UnfitProfile)
+		}
+		if refusal := p.Rollbacks.ProfileRefusal(t.Name); refusal != nil {
+			return refusal
 		}
 	}
-	if p.UndoesRun() && p.rollback().obstacle != 0 {
-		return p.rollback().refusal(0)
+	if refusal := p.Rollbacks.RunRefusal(); refusal != nil {
+		return refusal
 	}
-	if p.Rollback != nil && len(p.Profiles()) < len(p.Node.Profiles) {
+	if len(p.Profiles()) < len(p.Node.Profiles) {
 		p.note("only the system is rolled back; to roll back a profile, use --on " + p.Node.Name + "." + p.Node.Profiles[0].Name)
 	}
 	if due := p.describeProfiles(); due != "" && !p.ActivatesProfiles() {
@@ -163,12 +150,13 @@ func (p *Plan) describeProfiles() string {
 // Each profile has a phase, whatever the probe said of it: what comes before it can change it.
 func (p *Plan) profilePhases(place Phase) []Phase {
 	later := LateProfiles
-	if p.HasSteps() && len(p.Node.After) > 0 && !p.Reboot.IsDue() && !p.rollsBackSystem() {
+	entryComesFirst := p.Reboot.IsDue() || (p.Policy.StepsFollowBootEntry && !p.Node.NoSystem)
+	if p.HasSteps() && len(p.Node.After) > 0 && !entryComesFirst {
 		later = Profiles
 	}
 	var all []Phase
 	for i, t := range p.Targets {
-		if phase := place; p.ActivatesProfiles() && p.AsWanted == "" && (t.First && place == FirstProfiles || !t.First && place == later) {
+		if phase := place; p.ActivatesProfiles() && !p.IsUpToDate && (t.First && place == FirstProfiles || !t.First && place == later) {
 			phase.Profile, phase.Index = t.Name, i
 			all = append(all, phase)
 		}

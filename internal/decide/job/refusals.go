@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -25,7 +26,7 @@ type refusal struct {
 // hostRefusals come first, because the rest of the plan needs a usable host and a system. In each table, the first that applies counts.
 var hostRefusals = []refusal{
 	{check: (*Plan).unusableHost},
-	{check: (*Plan).missingGeneration},
+	{check: func(p *Plan) *verdict.Decision { return p.Rollbacks.SystemRefusal(p.Host.Chosen, p.Host.Valid) }},
 	{check: (*Plan).unfitForSecrets},
 }
 
@@ -88,6 +89,11 @@ func (p *Plan) unfitForSecrets() *verdict.Decision {
 		return ends(verdict.Locked, "another deploy of this host is under way")
 	}
 	return nil
+}
+
+// changesFrozenHost refuses what the probe shows to be due. Steps follow in [Plan.Unmet].
+func (p *Plan) changesFrozenHost() *verdict.Decision {
+	return p.Freeze.Refusal(freeze.Due{System: !p.IsUpToDate, Secrets: p.Secrets.Due, Restarts: p.Stale.IsDue, BootMaintenance: p.maintainsBoot()})
 }
 
 func (p *Plan) missingSpecialisation() *verdict.Decision {

@@ -1,10 +1,11 @@
 package job
 
 import (
+	"time"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"time"
 )
 
 // NoRescueReboot says why a host that a switch has cut off must not reboot as its last resort; empty if it may. The built-in value
@@ -36,7 +37,7 @@ func (p *Plan) BehindOwnSwitch() bool {
 
 // StopsSwitch reports whether the run stops that earlier activation, as rollback --force-unlock does.
 func (p *Plan) StopsSwitch() bool {
-	return p.ForcesUnlock() && p.SystemDue && p.BehindOwnSwitch()
+	return p.Rollback.ForcesUnlock() && p.SystemDue && p.BehindOwnSwitch()
 }
 
 // Refuge is the system to which the rollback timer returns a host; empty for none. It is never one whose switch this run has stopped.

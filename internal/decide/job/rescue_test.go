@@ -3,6 +3,7 @@ package job
 import (
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
@@ -50,7 +51,7 @@ func TestWhichSwitchARollbackStops(t *testing.T) {
 		{"jobs that no switch of ours has left", func(p *Plan) { p.Host.Runs, p.Host.SwitchJobs = nil, []string{"start of a.service"} }, false},
 		{"a failed switch without jobs", func(p *Plan) { p.Host.Runs, p.Host.Unproven = nil, &host.Activation{} }, false},
 	} {
-		j := New(Options{Rollback: &Rollback{TakeOver: true}}, nodemap.Node{}, false)
+		j := New(Options{Rollback: &rollback.Request{TakeOver: true}}, nodemap.Node{}, false)
 		p := &Plan{Job: j, SystemDue: true}
 		p.Host.Runs = []host.Run{{Name: host.Activating, State: "running"}}
 		tt.change(p)

@@ -8,7 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 )
 
-var namesTarget = question("target", (*job.Plan).DescribeTarget)
+var namesTarget = question("target", func(p *job.Plan) string { return p.Rollbacks.Describe() })
 
 func TestDeployingARejectedSystemAgain(t *testing.T) {
 	failed := func(w *world) {
@@ -41,7 +41,7 @@ func TestWhenARollbackProbesAgain(t *testing.T) {
 		})(want)
 	}
 	situations{
-		"the probe has examined the target": {rollback, afterProbeOf(3, "")},
+		"the probe has examined the target": {rollsBack, afterProbeOf(3, "")},
 		"it has examined another system":    {rollbackTo(2), afterProbeOf(3, system(2))},
 		"a deploy":                          {afterProbeOf(2, "")},
 	}.run(t)

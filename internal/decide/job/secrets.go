@@ -47,7 +47,7 @@ func (p *Plan) secretsInputs() secrets.Inputs {
 			ToBoot:      p.ToBoot(),
 			ToRun:       p.ToRun(),
 			IsRunning:   h.BaseOf(h.Running) == p.ToBoot(),
-			UpToDate:    p.AsWanted != "",
+			UpToDate:    p.IsUpToDate,
 			Starts:      p.startsSystem(),
 			Boots:       p.Goal.Boots(),
 			Activates:   p.Activates,
@@ -58,7 +58,7 @@ func (p *Plan) secretsInputs() secrets.Inputs {
 	}
 	if in.Job.Restores {
 		in.Job.NoMap = p.Rollback.NoMap
-		in.Job.NamesGeneration = p.Generation() != 0
+		in.Job.NamesGeneration = p.Rollback.Generation(p.Node.Name) != 0
 		in.System.RollbackNeeds = h.ChosenNeeds
 		in.System.RollbackMap = p.Source.mapOf(h, p.ToBoot())
 	}

@@ -19,7 +19,7 @@ func TestUnitsThatAnEarlierSecretHasBroken(t *testing.T) {
 		"a deploy restarts it anyway": {counts(false)},
 		"--no-secrets":                {noSecrets, counts(true)},
 		"--accept-degraded":           {noSecrets, func(w *world) { w.AcceptDegraded = true }, counts(false)},
-		"a rollback is not held up":   {noSecrets, rollback, counts(false)},
+		"a rollback is not held up":   {noSecrets, rollsBack, counts(false)},
 	}.run(t, func(w *world) {
 		w.Host.FailedUnits, w.Host.SecretUnits = []string{"app.service"}, []string{"app.service"}
 	})
@@ -105,7 +105,7 @@ func TestRollbackToASystemWithoutItsSecret(t *testing.T) {
 		"its service is already down":  {down, goesOn, says("stay missing: token"), refills(false)},
 		"and there is no map":          {down, func(w *world) { w.Rollback.NoMap = true }, goesOn, refills(true)},
 		"the host keeps its system":    {rollbackTo(4), is(verdict.Unchanged)},
-	}.run(t, rollback, func(w *world) {
+	}.run(t, rollsBack, func(w *world) {
 		w.Host.SecretFacts.Uses = []host.SecretUse{{File: file, Unit: "app.service", Missing: true}}
 	})
 }

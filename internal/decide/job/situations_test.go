@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -75,15 +76,17 @@ func (w *world) plan() *job.Plan {
 func goal(g job.Goal) move            { return func(w *world) { w.Goal = g } }
 func reboot(when nodemap.Reboot) move { return func(w *world) { w.Deploy.Reboot = &when } }
 func keep(newest int) move            { return func(w *world) { w.Deploy.Keep = &newest } }
-func rollbackTo(number int) move      { return func(w *world) { w.Rollback = &job.Rollback{To: number} } }
-func rollback(w *world)               { w.Rollback = &job.Rollback{} }
-func autoRollback(w *world)           { w.node.Deploy.GoBack = new(true) }
-func force(w *world)                  { w.Force = true }
-func noSteps(w *world)                { w.NoSteps = true }
-func noSecrets(w *world)              { w.NoSecrets = true }
-func installLoader(w *world)          { w.InstallBootloader = true }
-func nested(w *world)                 { w.Nested = true }
-func local(w *world)                  { w.here = true }
+func rollbackTo(number int) move {
+	return func(w *world) { w.Rollback = &rollback.Request{To: number} }
+}
+func rollsBack(w *world)     { w.Rollback = &rollback.Request{} }
+func autoRollback(w *world)  { w.node.Deploy.GoBack = new(true) }
+func force(w *world)         { w.Force = true }
+func noSteps(w *world)       { w.NoSteps = true }
+func noSecrets(w *world)     { w.NoSecrets = true }
+func installLoader(w *world) { w.InstallBootloader = true }
+func nested(w *world)        { w.Nested = true }
+func local(w *world)         { w.here = true }
 func dump(w *world) {
 	w.node.Before = []nodemap.Step{{Name: "dump", Run: nodemap.Command{Script: "dump"}}}
 }
@@ -91,7 +94,7 @@ func health(w *world) {
 	w.node.After = []nodemap.Step{{Name: "health", Check: &nodemap.Check{Port: 80}}}
 }
 
-func forceUnlock(w *world) { w.Rollback = &job.Rollback{TakeOver: true} }
+func forceUnlock(w *world) { w.Rollback = &rollback.Request{TakeOver: true} }
 func unlockDisk(w *world) {
 	w.node.DuringReboot = []nodemap.Step{{Name: "unlock", Run: nodemap.Command{Script: "x"}}}
 }

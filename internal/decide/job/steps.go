@@ -3,6 +3,7 @@ package job
 import (
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -11,7 +12,7 @@ import (
 
 func (p *Plan) work() steps.Work {
 	switch reboots := p.Reboot.IsDue(); {
-	case p.AsWanted != "":
+	case p.IsUpToDate:
 		return steps.Nothing
 	case (reboots || p.Activates && p.Host.Running != p.ToRun()) && !p.interrupted():
 		return steps.Change
@@ -111,8 +112,12 @@ func (p *Plan) Foreseen() []steps.Planned {
 // than in the applied plan.
 func (p *Plan) Unmet() *verdict.Decision {
 	now := p.Foreseen()
-	if p.IsFrozen() && p.anyActs(now) {
-		return p.FreezeRefusal()
+	acts := func(s steps.Planned) bool {
+		step, _ := p.Step(s.Name)
+		return s.State == steps.Runs && step.Acts()
+	}
+	if refusal := p.Freeze.Refusal(freeze.Due{Steps: slices.ContainsFunc(now, acts)}); refusal != nil {
+		return refusal
 	}
 	if planned, ok := p.Planned[p.Node.Name]; ok {
 		compare := steps.Changed

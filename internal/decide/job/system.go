@@ -22,7 +22,7 @@ func (p *Plan) chooseVariant() verdict.Variant {
 		wish.Offered = p.Host.SpecialisationsOfWanted(wish.Base)
 	}
 	if wish.Rollback { // the map describes a newer system
-		wish.Asked = cmp.Or(p.Deploy.Specialisation, p.specialisationBeforeRun())
+		wish.Asked = cmp.Or(p.Deploy.Specialisation, p.Rollbacks.Specialisation())
 	}
 	if p.Goal == GoalSecrets || !p.startsSystem() && wish.Asked == nil {
 		return verdict.Variant{System: wish.Base}

@@ -26,7 +26,7 @@ func TestWhichSpecialisationRuns(t *testing.T) {
 		"it is only on test":           {runsGUI(5), goesOn, boots(5), is(verdict.Unchanged), goal(job.GoalDryActivate), goesOn},
 		"an older one is on test":      {runsGUI(3), hasGUI(5), says("which is not generation 4")},
 		"secrets don't change it":      {wantsGUI, goal(job.GoalSecrets), activates(4), runsGUI(4), activates(40)},
-		"a rollback ignores the map's": {wantsGUI, hasGUI(3), rollback, activates(3), func(w *world) { w.Deploy.Specialisation = new("gui") }, activates(30)},
+		"a rollback ignores the map's": {wantsGUI, hasGUI(3), rollsBack, activates(3), func(w *world) { w.Deploy.Specialisation = new("gui") }, activates(30)},
 		"it is no drift":               {runsGUI(4), hasGUI(5), omits("different system"), omits("another system"), boots(3), says("boots a different system")},
 		"its base becomes the default": {runsGUI(5), compares(job.Move{From: system(4), To: system(5), OnlyBoots: true}),
 			question("system in the history", func(p *job.Plan) string { return p.SystemChange("id").System })(system(5))},
@@ -58,7 +58,7 @@ func TestKeepDaysAlone(t *testing.T) {
 		"a deploy":             {says(note), does("copy switch review finalize")},
 		"with keepGenerations": {keep(2), omits(note)},
 		"a test":               {goal(job.GoalTest), omits(note)},
-		"a rollback":           {rollback, omits(note)},
+		"a rollback":           {rollsBack, omits(note)},
 		"an unchanged host":    {upToDate, omits(note)},
 	}.run(t, func(w *world) { w.node.Deploy.KeepDays = new(7) })
 }

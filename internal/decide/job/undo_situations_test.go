@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
@@ -47,12 +48,12 @@ var goesTo = question("target", func(p *job.Plan) int { return p.Destination.Gen
 func TestUndoingTheRunOfThisMorning(t *testing.T) {
 	undo := func(secrets ...string) move {
 		return func(w *world) {
-			past := job.PastDeploy{Secrets: secrets, Parts: map[string]verdict.Reported{nodemap.SystemProfile: {ID: "morning", System: system(3)}}}
-			w.Rollback = &job.Rollback{Undo: map[string]job.PastDeploy{"web": past}}
+			past := rollback.PastDeploy{Secrets: secrets, Parts: map[string]verdict.Reported{nodemap.SystemProfile: {ID: "morning", System: system(3)}}}
+			w.Rollback = &rollback.Request{Undo: map[string]rollback.PastDeploy{"web": past}}
 		}
 	}
 	deployed := recorded("morning", 1, 3, "")
-	offers := question("offered", func(p *job.Plan) string { return fmt.Sprint(p.Candidates()) })
+	offers := question("offered", func(p *job.Plan) string { return fmt.Sprint(p.Rollbacks.Candidates()) })
 	selects := question("the advice selects", (*job.Plan).UndoSelector)
 	withTools := all(tools, func(w *world) { w.node.ProfilesOrder = []string{nodemap.SystemProfile, "tools"} })
 	toolsCameFrom := func(before host.Snapshot) move {
@@ -63,7 +64,7 @@ func TestUndoingTheRunOfThisMorning(t *testing.T) {
 	updatedTools := all(withTools, toolsCameFrom(onGeneration(11)))
 	ranGUIOf := func(n int) move {
 		return all(hasGUI(1), func(w *world) {
-			w.Rollback.Undo["web"] = job.PastDeploy{Specialisation: new("gui"), Parts: map[string]verdict.Reported{
+			w.Rollback.Undo["web"] = rollback.PastDeploy{Specialisation: new("gui"), Parts: map[string]verdict.Reported{
 				nodemap.SystemProfile: {ID: "morning", System: system(3), From: onGeneration(n)},
 			}}
 		})
@@ -105,11 +106,13 @@ func TestUndoingTheRunOfThisMorning(t *testing.T) {
 }
 
 func TestAfterAColleaguesRollback(t *testing.T) {
-	ours := func(w *world) { w.Rollback, w.First = &job.Rollback{Started: today.Add(-time.Minute)}, new(w.Host) }
+	ours := func(w *world) {
+		w.Rollback, w.FirstProbe = &rollback.Request{Started: today.Add(-time.Minute)}, new(w.Host)
+	}
 	probedAt := func(offset time.Duration) move {
 		return func(w *world) { w.Host.Changes[1].Probed = today.Add(offset) }
 	}
-	joined := question("joined", func(p *job.Plan) bool { return !p.Joined().IsZero() })
+	joined := question("joined", func(p *job.Plan) bool { return !p.Rollbacks.Joined().IsZero() })
 	joins, goesFurther := all(goesTo(3), joined(true), says("at the same time")), all(goesTo(2), joined(false))
 	stampedAt := func(offset time.Duration) move {
 		return func(w *world) {
@@ -120,15 +123,15 @@ func TestAfterAColleaguesRollback(t *testing.T) {
 		"it ended before ours began":          {ours, probedAt(-time.Hour), goesFurther},
 		"it came while we evaluated":          {ours, probedAt(-time.Second), joins},
 		"its clock is wrong":                  {ours, probedAt(time.Hour), goesFurther},
-		"we have waited for its lock":         {ours, func(w *world) { w.First.Hold = &host.Hold{Run: "theirs"} }, joins},
-		"we have waited for another lock":     {ours, func(w *world) { w.First.Hold = &host.Hold{Run: "third"} }, goesFurther},
-		"it came after our first probe":       {ours, func(w *world) { w.First.Changes = nil }, joins},
-		"we have met it on another host":      {ours, func(w *world) { w.Others = []time.Time{w.Host.Changes[1].Started} }, joins},
+		"we have waited for its lock":         {ours, func(w *world) { w.FirstProbe.Hold = &host.Hold{Run: "theirs"} }, joins},
+		"we have waited for another lock":     {ours, func(w *world) { w.FirstProbe.Hold = &host.Hold{Run: "third"} }, goesFurther},
+		"it came after our first probe":       {ours, func(w *world) { w.FirstProbe.Changes = nil }, joins},
+		"we have met it on another host":      {ours, func(w *world) { w.OtherRollbacks = []time.Time{w.Host.Changes[1].Started} }, joins},
 		"a deploy brings the bad system back": {func(w *world) { w.node.Toplevel = storepath.MustParse(system(4)) }, goesOn, says("was rolled back on this host")},
 		"a deploy brings a fix":               {noNotes},
 		"it ended while we evaluated":         {ours, stampedAt(-time.Second), joins},
 		"it ended just as ours began":         {ours, stampedAt(-time.Minute), goesFurther},
-		"we don't know when ours began":       {rollback, probedAt(-time.Hour), goesFurther},
+		"we don't know when ours began":       {rollsBack, probedAt(-time.Hour), goesFurther},
 		"we name another generation":          {ours, probedAt(-time.Second), func(w *world) { w.Rollback.To = 2 }, goesFurther},
 	}.run(t, recorded("theirs", 4, 3, host.ForRollback))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/system"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -72,7 +73,7 @@ func unlessUpgraded(p *Plan) {
 	}
 }
 
-func isRollback(p *Plan) { p.Rollback = &Rollback{}; p.Policy = PolicyOf(p.Options) }
+func isRollback(p *Plan) { p.Rollback = &rollback.Request{}; p.Policy = PolicyOf(p.Options) }
 
 func withAfterStep(step nodemap.Step) func(*Plan) {
 	return func(p *Plan) { p.Node.After, p.After = []nodemap.Step{step}, []nodemap.Step{step} }

@@ -35,7 +35,7 @@ func TestADeployAfterALateFailure(t *testing.T) {
 		"it was not to blame":       {noted(4, host.WatchRecord{State: host.WatchFailed}), replaces("")},
 		"an earlier one has failed": {noted(3, failed), replaces("")},
 		"a push":                    {noted(4, failed), goal(job.GoalPush), replaces("")},
-		"a rollback":                {noted(4, failed), rollback, replaces("")},
+		"a rollback":                {noted(4, failed), rollsBack, replaces("")},
 		"a profile":                 {tools, func(w *world) { w.Host.Profiles[0].Changes = []host.Change{line(12, failed)} }, replaces(system(12))},
 	}.run(t)
 }

@@ -68,7 +68,7 @@ type Probed struct {
 func (e Probed) update(k *job.Known) {
 	if e.Host != nil {
 		k.Host, k.At, k.Orphaned, k.Preceded = *e.Host, e.At, e.Orphaned, false
-		k.Nested, k.First = e.Nested, cmp.Or(k.First, e.Host)
+		k.Nested, k.FirstProbe = e.Nested, cmp.Or(k.FirstProbe, e.Host)
 	}
 }
 
@@ -104,7 +104,7 @@ func (e Admitted) assess(r *Record) finding {
 		return finding{detail: "another deploy is in progress"}
 	}
 	f := finding{end: p.End, marks: admitted, detail: p.Detail, notes: p.Notes}
-	if p.AsWanted != "" && p.Goal != job.GoalSecrets && (p.End == nil || p.End.Verdict.Good()) {
+	if p.IsUpToDate && p.Goal != job.GoalSecrets && (p.End == nil || p.End.Verdict.Good()) {
 		f.seen = &p.Host
 	}
 	return f

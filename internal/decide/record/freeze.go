@@ -1,6 +1,7 @@
 package record
 
 import (
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -16,7 +17,7 @@ func (e FreezeChecked) update(k *job.Known) {
 	k.PassedFreeze = e.Freeze == nil
 }
 
-func (e FreezeChecked) assess(*Record) finding { return finding{end: job.RefusalBy(e.Freeze)} }
+func (e FreezeChecked) assess(*Record) finding { return finding{end: freeze.RefusalBy(e.Freeze)} }
 
 // FreezeSet is the work of the verb freeze. Wanted is nil for --lift, and Host is the reading afterwards.
 type FreezeSet struct {

@@ -24,7 +24,7 @@ type GuestsListed struct{ Now *guests.Inventory }
 func (e GuestsListed) assess(r *Record) (f finding) {
 	why := verdict.StillLost(e.Now.StillDown(r.plan.Assessment.LostGuests))
 	switch {
-	case why == "" || !r.plan.AnswersForLostGuests():
+	case why == "" || !r.plan.Containers.AnswersForEarlier:
 		return Note(why).assess(r)
 	case f.accepts(r, verdict.Degraded.Because(why)):
 		return f
@@ -42,7 +42,7 @@ func (r System) GuestsRecord() (record *guests.Record, notes []string, isDue boo
 	}
 	now := r.Last()
 	earlier, own := r.lostGuests()
-	isAccepted := (p.AcceptDegraded || !p.Policy.AnswersForContainers) && (v.Good() || r.has(activated))
+	isAccepted := (p.AcceptDegraded || !p.Containers.AnswersForOwn) && (v.Good() || r.has(activated))
 	switch {
 	case isAccepted:
 	case len(own) > 0:
@@ -53,7 +53,7 @@ func (r System) GuestsRecord() (record *guests.Record, notes []string, isDue boo
 		record = &records[max(sameSystem, 0)]
 		record.Lost = earlier
 	}
-	if record != nil && v.Is(verdict.Undone) && (len(own) > 0 || p.AnswersForLostGuests()) {
+	if record != nil && v.Is(verdict.Undone) && (len(own) > 0 || p.Containers.AnswersForEarlier) {
 		record.System, record.Previous = p.ToBoot(), now.BaseOf(now.Running)
 	}
 	notes = r.judgedNotes(isAccepted)
@@ -120,7 +120,7 @@ func (r System) lostGuests() (earlier, own []guests.Guest) {
 		}
 		earlier = reading.Now.StillDown(earlier)
 		own = reading.Now.StillDown(own)
-		if (running == now.Running || isUndone) && r.plan.Policy.AnswersForContainers {
+		if (running == now.Running || isUndone) && r.plan.Containers.AnswersForOwn {
 			own = guests.Distinct(lost, own)
 		}
 	}

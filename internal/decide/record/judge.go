@@ -48,7 +48,7 @@ func Judge(r *Record, call advice.Call) report.Result {
 		d.Reason = message.Of(d.Reason, prefixed("\n", now.SwitchJobsNote()))
 	}
 
-	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Destination.Generation, Candidates: p.Candidates()}
+	c := advice.Case{Decision: d, Node: p.Node.Name, Call: call, Root: p.Host.UID == 0, Chosen: p.Destination.Generation, Candidates: p.Rollbacks.Candidates()}
 	if p.Rollback == nil {
 		c.Selector = p.Node.PartialSelector()
 	} else if len(p.Targets) == 1 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -172,7 +173,7 @@ func TestLockedNamesNoStepsOfTheHolder(t *testing.T) {
 func TestRollbackThatFailsAtAStep(t *testing.T) {
 	old := on("/old", "/old")
 	old.Chosen, old.Generation, old.Generations = wanted, 5, []host.Generation{{Number: 4, System: wanted}, {Number: 5, System: "/old"}}
-	r := New(job.New(job.Options{Rollback: &job.Rollback{}}, nodemap.Node{Name: "n"}, false))
+	r := New(job.New(job.Options{Rollback: &rollback.Request{}}, nodemap.Node{Name: "n"}, false))
 	failed := Stepped{Taken: steps.Taken{Name: "migrate", Part: steps.After}, Failure: &cause.Failure{Text: message.Of("exit status 1")}}
 	for _, e := range []Event{probed(old), activation(old, on(wanted, "/old")), failed, Over{}} {
 		r.Add(e)
@@ -187,7 +188,7 @@ func TestRollbackThatFailsAtAStep(t *testing.T) {
 func TestRollbackThatTimesOutIsNotSentFurtherBack(t *testing.T) {
 	old := on("/old", "/old")
 	old.Chosen, old.Generation, old.Generations = wanted, 5, []host.Generation{{Number: 4, System: wanted}, {Number: 5, System: "/old"}}
-	r := New(job.New(job.Options{Rollback: &job.Rollback{}}, nodemap.Node{Name: "n"}, false))
+	r := New(job.New(job.Options{Rollback: &rollback.Request{}}, nodemap.Node{Name: "n"}, false))
 	late := activation(old, on(wanted, "/old"))
 	late.Run.Switch.ServiceResult = "timeout"
 	for _, e := range []Event{probed(old), late, Over{}} {

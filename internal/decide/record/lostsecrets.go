@@ -62,7 +62,7 @@ func (r Secrets) refilledFor(units []string) bool {
 // changedAlone names the secrets that a deploy has placed on a host that keeps its system.
 func (r Secrets) changedAlone() []string {
 	changes := r.Outcome().changes()
-	if changes == nil || r.plan.AsWanted == "" || !r.plan.Policy.ReplacesSecrets {
+	if changes == nil || !r.plan.IsUpToDate || !r.plan.Policy.ReplacesSecrets {
 		return nil
 	}
 	return changes.Secrets

@@ -22,7 +22,7 @@ func (e Revived) assess(r *Record) finding {
 // RevivalIsDue reports whether the deploy has come to where an activation would have started those units.
 func (r System) RevivalIsDue() bool {
 	goesWell := r.End() == nil || r.End().Verdict == verdict.Unchanged
-	mayStart := r.Answered() && !r.plan.IsFrozen()
+	mayStart := r.Answered() && !r.plan.Freeze.IsFrozen
 	isPending := r.plan.WatchToRevive() != nil && !happened[Revived](r.Record)
 	return goesWell && mayStart && isPending && job.Profiles.Precedes(r.Next())
 }

@@ -30,14 +30,14 @@ func (e HistoryRead) assess(r *Record) (f finding) {
 // Overlapping has the starts of other rollbacks that were at work on any of the run's hosts.
 type Overlapping []time.Time
 
-func (e Overlapping) update(k *job.Known)  { k.Others = e }
+func (e Overlapping) update(k *job.Known)  { k.OtherRollbacks = e }
 func (Overlapping) assess(*Record) finding { return finding{} }
 
 // Kept returns the purpose of the [host.ChangeKeeps] line that the host's history needs now; empty if it needs none.
 func (r Outcome) Kept() host.ChangePurpose {
 	switch p, v := r.plan, r.End().Verdict; {
 	case !p.Goal.ChangesHosts():
-	case v.Good() && p.KeepsRestored():
+	case v.Good() && p.Rollbacks.KeepsRestored():
 		return host.ForRollback
 	case v == verdict.WentBack && p.Policy.BlamesNewSystem && !p.Node.NoSystem && p.Host.BaseOf(p.Host.Running) == p.ToBoot():
 		return host.ForFailure
@@ -149,12 +149,12 @@ func (r Outcome) MayAdviseRollback() bool { return r.toUndo() != undoNothing }
 func (r Outcome) adviseRollback(c *advice.Case) {
 	p := r.plan
 	switch {
-	case p.UndoesRun(): // repeating it has the same target, without --to
+	case p.Rollback.UndoesRun(): // repeating it has the same target, without --to
 		c.Chosen, c.Selector = 0, p.UndoSelector()
-	case p.MaySpare() && !p.Node.NoSystem && len(p.Targets) > 0: // no name selects both the system and a profile
+	case p.Rollback.MaySpare(p.Node.Name) && !p.Node.NoSystem && len(p.Targets) > 0: // no name selects both the system and a profile
 		c.Chosen, c.Selector = 0, ""
 		c.Call.Retries = true
-	case p.MaySpare() && c.Chosen == 0: // naming the node would roll it back in any case
+	case p.Rollback.MaySpare(p.Node.Name) && c.Chosen == 0: // naming the node would roll it back in any case
 		c.Call.Retries = true
 	}
 	c.Secrets = r.Secrets().changedAlone()

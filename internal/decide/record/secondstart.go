@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/stale"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -15,7 +16,9 @@ import (
 // awaitingRestarts are the newly failed units that share a changed secret with a service that is yet to restart, and the units
 // that are down with them.
 func (r System) awaitingRestarts(before verdict.Baseline, now host.Host) []string {
-	sharers := r.plan.SharersOfChangedSecrets(now)
+	sharers := r.plan.Stale.Sharers(stale.Switched{
+		Stale: now.Stale, Sharers: now.SecretFacts.Sharers, OldSecrets: now.SecretFacts.Old, Units: now.Units, Failed: now.FailedUnits,
+	})
 	units := slices.DeleteFunc(r.blame().Failures(before, now), func(unit string) bool { return !slices.Contains(sharers, unit) })
 	damage := verdict.DamageOf(now)
 	down := slices.Concat(damage.Stopped, damage.Unstarted)

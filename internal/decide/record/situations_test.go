@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -106,7 +107,7 @@ var (
 
 // asRollback makes newSystem the earlier generation that the verb rollback goes to.
 func asRollback(w *world) {
-	w.options.Rollback, w.now.Chosen = &job.Rollback{}, newSystem
+	w.options.Rollback, w.now.Chosen = &rollback.Request{}, newSystem
 	w.now.Generations = append([]host.Generation{{Number: 3, System: otherSystem}, {Number: 4, System: newSystem}}, w.now.Generations...)
 }
 

@@ -30,7 +30,7 @@ func TestWhatOurRestartsSpare(t *testing.T) {
 	}
 	tunnel := stale(true, false)
 	runsIn := func(service string) move { return func(w *world) { w.now.DeployerService = service } }
-	timer := question("the timer returns to", func(w *world) string { return w.r.Plan().RestartRefuge() })
+	timer := question("the timer returns to", func(w *world) string { return w.r.Plan().Stale.Refuge })
 	spared := all(says("because it may carry our connection"), says("systemctl restart "+app))
 	deploys := func(stale move) move { return all(probe, in(job.Copy), activate(stale)) }
 	brings := func(u upgrade.Upgrade) move {

@@ -3,7 +3,6 @@ package record
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
@@ -23,7 +22,7 @@ type StaleRead struct {
 
 // Services that restartStale had to skip, because systemd didn't answer, must not pass for a finished rotation.
 func (e StaleRead) assess(r *Record) finding {
-	nothingLeft := e.Failure == nil && !e.Host.StaleUnread && len(r.plan.StaleToRestart(e.Host.Stale)) == 0
+	nothingLeft := e.Failure == nil && !e.Host.StaleUnread && len(r.plan.Stale.ToRestart(e.Host.Stale)) == 0
 	if nothingLeft || !r.System().mayHaveMissedStale() || !r.End().Verdict.Good() {
 		return finding{}
 	}
@@ -33,7 +32,7 @@ func (e StaleRead) assess(r *Record) finding {
 // mayHaveMissedStale reports whether restartStale has had to work with an incomplete reading.
 func (r System) mayHaveMissedStale() bool {
 	seen := r.staleReading()
-	return r.plan.RestartsStale() && (len(seen.Stale.With(host.Unanswered)) > 0 || seen.StaleUnread && r.has(activated))
+	return r.plan.Stale.Restarts && (len(seen.Stale.With(host.Unanswered)) > 0 || seen.StaleUnread && r.has(activated))
 }
 
 // StaleRestored is the restart of the services whose secrets or files a rollback has changed back.
@@ -84,14 +83,14 @@ func (r System) staleReading() host.Host {
 
 // Stale are the stale services, as last seen. The restarts after an automatic rollback have no timer.
 func (r System) Stale() host.Stale {
-	return r.plan.Spare(r.staleReading().Stale).Spare("", !happened[WentBack](r.Record))
+	return r.plan.Stale.Spare(r.staleReading().Stale).Spare("", !happened[WentBack](r.Record))
 }
 
 // StaleNotes name them.
 func (r System) StaleNotes() []string { return r.staleReading().StaleNotes() }
 
 // StaleToRestart are those that the deploy should restart.
-func (r System) StaleToRestart() host.Stale { return r.plan.StaleToRestart(r.Stale()) }
+func (r System) StaleToRestart() host.Stale { return r.plan.Stale.ToRestart(r.Stale()) }
 
 // MayHaveCuredStale reports whether services were stale, and the deploy has since done something that can restart them.
 // That is also assumed if the reading was incomplete.
@@ -114,39 +113,12 @@ func (r System) skipsRestart(phase job.Phase) bool {
 	return phase == job.Restart && !r.plan.Secrets.Due && len(r.StaleToRestart()) == 0
 }
 
-// whyNotRestarted has one note for each reason that has left services with an old secret or file.
-func (r System) whyNotRestarted() (notes []string) {
-	byReason, isDefault := map[string]host.Stale{}, r.plan.Settings.RestartStale == nil
-	for _, in := range r.Stale() {
-		var why string
-		switch {
-		case in.Kind == host.UnitInput:
-			continue
-		case in.Obstacle != "":
-			why = in.WhyManual()
-		case !r.plan.Settings.RestartsStale(), isDefault && in.Kind == host.FileInput:
-			why = "deploy.restartStale is not true"
-		case isDefault && !slices.Contains(r.Stale().ByDefault().Units(), in.Unit):
-			why = "a finished job that has used the secret must run again first"
-		case !r.End().Verdict.Good():
-			why = "the deploy has failed"
-		default:
-			continue
-		}
-		byReason[why] = append(byReason[why], in)
-	}
-	for _, why := range slices.Sorted(maps.Keys(byReason)) {
-		notes = append(notes, "not restarted, because "+why+": "+report.Some(byReason[why].Units()))
-	}
-	return notes
-}
-
 // nameLeftovers adds to a result the stale services, the closed ports and the command that restarts the services. After a failure,
 // that is only for finished jobs, which may be its cause.
 // A deploy that fails and stays names its ports too, because its retry no longer sees them listen.
 func (r System) nameLeftovers(result *report.Result, c advice.Case) {
 	result.Stale = r.Stale()
-	result.Notes = result.Notes.Add(slices.Concat(r.StaleNotes(), r.whyNotRestarted())...)
+	result.Notes = result.Notes.Add(slices.Concat(r.StaleNotes(), r.plan.Stale.Notes(r.Stale(), !r.End().Verdict.Good()))...)
 	offered := result.Stale
 	if !result.Verdict.Good() {
 		offered = offered.With(host.FinishedJob)

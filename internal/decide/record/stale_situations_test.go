@@ -50,7 +50,7 @@ func TestStaleServicesAndClosedPorts(t *testing.T) {
 		"a file doesn't":                    {probe, in(job.Copy), activate(oldFile), next(job.Finalize), finalize(), is(verdict.Switched), says("restartStale is not true: " + app)},
 		"nor does it change such a host":    {upToDate, oldFile, probe, is(verdict.Unchanged)},
 		"a finished job holds it back":      {probe, in(job.Copy), activate(oldToken, setup), next(job.Finalize), finalize(), is(verdict.Switched), says("must run again first: " + app), says("systemctl restart app.service setup.service")},
-		"until that has run again":          {upToDate, oldToken, setup, probe, is(verdict.Unchanged), func(w *world) { w.now.Stale = w.now.Stale[:1] }, question("restarts", func(w *world) int { return len(w.r.Plan().StaleToRestart(w.now.Stale)) })(1)},
+		"until that has run again":          {upToDate, oldToken, setup, probe, is(verdict.Unchanged), func(w *world) { w.now.Stale = w.now.Stale[:1] }, question("restarts", func(w *world) int { return len(w.r.Plan().Stale.ToRestart(w.now.Stale)) })(1)},
 
 		"restartStale goes by files too": {restartStale, probe, in(job.Copy), activate(oldFile), next(job.Restart)},
 		"and waits for no job":           {restartStale, probe, in(job.Copy), activate(oldToken, setup), next(job.Restart)},

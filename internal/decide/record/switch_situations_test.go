@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -248,7 +249,7 @@ func TestSuggestedRollback(t *testing.T) {
 		"the service has recovered since":               {probe, activate(appFails), appWorks, look, journals("")},
 		"a retry of a rollback keeps its target":        {asRollback, probe, then(record.Copied{Failure: cutOff}), says("--on web --to 4")},
 		"one of rollback --run needs none": {asRollback, func(w *world) {
-			w.options.Rollback.Undo = map[string]job.PastDeploy{"web": {Parts: map[string]verdict.Reported{"system": {System: oldSystem, From: host.Snapshot{Running: newSystem}}}}}
+			w.options.Rollback.Undo = map[string]rollback.PastDeploy{"web": {Parts: map[string]verdict.Reported{"system": {System: oldSystem, From: host.Snapshot{Running: newSystem}}}}}
 		}, probe, then(record.Copied{Failure: cutOff}), omits("--to")},
 		"an unreachable host is named": {asRollback, then(record.Connected{Failure: cutOff}), omits("--retry-failed")},
 		"unless it may be spared": {asRollback, func(w *world) {

@@ -12,8 +12,8 @@ import (
 // blame is the rule for the units of this deploy.
 func (r System) blame() verdict.Blame {
 	return verdict.Blame{
-		LastGood: r.plan.Assessment.LastGood, Ignore: r.job.Node.Ignores, OnlyNotesGuests: !r.job.Policy.AnswersForContainers,
-		LostGuests: r.plan.Assessment.LostGuests, AnswersForLostGuests: r.plan.AnswersForLostGuests(),
+		LastGood: r.plan.Assessment.LastGood, Ignore: r.job.Node.Ignores, OnlyNotesGuests: !r.plan.Containers.AnswersForOwn,
+		LostGuests: r.plan.Assessment.LostGuests, AnswersForLostGuests: r.plan.Containers.AnswersForEarlier,
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -25,14 +25,14 @@ func (r Run) IsDeploy() bool {
 }
 
 // Changed returns what the run did to each host that it has or may have changed, by node.
-func (r Run) Changed() map[string]job.PastDeploy {
+func (r Run) Changed() map[string]rollback.PastDeploy {
 	turns := map[string]report.Announce{}
 	for _, record := range r.Records {
 		if record.Announce != nil {
 			turns[record.Announce.Node] = *record.Announce
 		}
 	}
-	all, end := map[string]job.PastDeploy{}, r.end()
+	all, end := map[string]rollback.PastDeploy{}, r.end()
 	for _, result := range r.EveryResult() {
 		result.Time = cmp.Or(result.Time, end)
 		if past := pastDeploy(turns[result.Node], result); result.HostChanged != verdict.No && len(past.Parts) > 0 {
@@ -43,8 +43,8 @@ func (r Run) Changed() map[string]job.PastDeploy {
 }
 
 // pastDeploy combines the first and the last record of a node. A run that was cut off may lack either.
-func pastDeploy(turn report.Announce, r report.Result) job.PastDeploy {
-	past := job.PastDeploy{Parts: map[string]verdict.Reported{}}
+func pastDeploy(turn report.Announce, r report.Result) rollback.PastDeploy {
+	past := rollback.PastDeploy{Parts: map[string]verdict.Reported{}}
 	add := func(part, wanted string, from, to host.Snapshot) {
 		past.Parts[part] = verdict.Reported{ID: turn.ID, Time: r.Time, System: wanted, From: from, To: to}
 	}
@@ -102,7 +102,7 @@ func LastAttempt(runs iter.Seq[Run]) *lastchange.Attempt {
 }
 
 // AsDeploys describes the given changes of the run as their hosts would, by node.
-func (r Run) AsDeploys(changed map[string]job.PastDeploy) map[string]lastchange.Deploy {
+func (r Run) AsDeploys(changed map[string]rollback.PastDeploy) map[string]lastchange.Deploy {
 	all, run := map[string]lastchange.Deploy{}, r.asRecord()
 	for node, past := range changed {
 		d := lastchange.Deploy{RunRecord: run, Node: node, Pending: true}

@@ -45,7 +45,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	}
 	// The run of our boot entry has our own id, so it can't accept another deploy's activation.
 	e := record.Activated{From: from, ID: r.ID, Followed: r.Attach, Confirm: r.Confirm, Old: r.Old, Accepts: s.Record.System().EntryFollows() && !r.Attach}
-	r.Entry = e.Accepts && !p.Secrets.Due && !p.StaleDue()
+	r.Entry = e.Accepts && !p.Secrets.Due && !p.Stale.IsDue
 
 	// A deployer that is killed can't say these later, and a log keeps the first text of a meter.
 	if r.Confirm > 0 {
@@ -247,7 +247,7 @@ func (s *System) awaitGuestsAfterRollback(ctx context.Context, id string, rollba
 	}
 	after := &rollback.Host.Guests
 	after.Before = cmp.Or(after.Notes.Before(id), after.Before)
-	err := s.AwaitGuests(ctx, after, s.Record.Plan().GuestLimits())
+	err := s.AwaitGuests(ctx, after, s.Record.Plan().Containers.Limits)
 	s.Note("could not find out whether the containers and guests came back after the rollback", err)
 }
 
@@ -255,7 +255,7 @@ func (s *System) awaitGuestsAfterRollback(ctx context.Context, id string, rollba
 // whose containers have come back since.
 func (s *System) awaitGuests(ctx context.Context, after *host.Host) {
 	wereDown, _ := after.Guests.Stopped()
-	s.JudgeGuests(ctx, after, s.Record.Plan().GuestLimits())
+	s.JudgeGuests(ctx, after, s.Record.Plan().Containers.Limits)
 	if lost, _ := after.Guests.Stopped(); len(wereDown) > 0 && len(lost) == 0 {
 		after.ClosedPorts = slices.DeleteFunc(after.ClosedPorts, func(p host.ClosedPort) bool { return p.Unit == "docker.service" })
 	}

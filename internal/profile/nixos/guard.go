@@ -261,7 +261,7 @@ func (g *Guard) ClearAbandoned(ctx context.Context, guards []host.Guard) (loginW
 	for _, guard := range guards {
 		ids = append(ids, guard.ID)
 	}
-	if s.Record.Plan().ForcesUnlock() {
+	if s.Record.Plan().Rollback.ForcesUnlock() {
 		_, err := activate.Tell(ctx, s.Session.Remote, activate.Stop, ids...)
 		if err == nil && slices.ContainsFunc(guards, func(guard host.Guard) bool { return guard.Acts }) {
 			s.Record.Add(record.Note("--force-unlock has stopped an earlier deploy's guard in the middle of its undo; check what that has left behind"))

@@ -50,7 +50,7 @@ func (s *System) Probe() string {
 	}
 	switch {
 	case p.Rollback != nil:
-		return probe.ObserveEarlier(p.Generation(), s.Examine, extras...)
+		return probe.ObserveEarlier(p.Rollback.Generation(p.Node.Name), s.Examine, extras...)
 	case p.Settings.KeptNewest() > 0 || p.MayTrial() || p.HasBackups():
 		return probe.ObserveAll(p.ToBoot(), extras...)
 	default:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -24,7 +25,7 @@ type hearing struct {
 	// other profiles.
 	goal                                    job.Goal
 	runs, boots, profiles, secrets, lenient bool
-	rollback                                *job.Rollback
+	rollback                                *rollback.Request
 	specialisation                          *string
 }
 
