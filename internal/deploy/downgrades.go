@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -16,12 +17,12 @@ import (
 // This file finds out what a return to an earlier system does to data, for results and for status.
 
 // downgradesOf compares the systems of some returns. It makes no new connection.
-func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost bool) job.Downgrades {
+func (w *Worker) downgradesOf(ctx context.Context, returns upgrades.Returns, asksHost bool) upgrades.Downgrades {
 	if w.tools.Nodes == nil || len(returns.Moves()) == 0 {
-		return job.Downgrades{}
+		return upgrades.Downgrades{}
 	}
 	asksHost = asksHost && w.Session.Alive()
-	services, err := w.readServices(ctx, job.SystemsOf(returns.Moves()), returns.Moves(), reading{limit: historyLimit, asksHost: asksHost, copied: true})
+	services, err := w.readServices(ctx, upgrades.SystemsOf(returns.Moves()), returns.Moves(), reading{limit: historyLimit, asksHost: asksHost, copied: true})
 	switch {
 	case err == nil:
 		found := returns.Downgrades(services)
@@ -30,13 +31,13 @@ func (w *Worker) downgradesOf(ctx context.Context, returns job.Returns, asksHost
 		}
 		return found
 	case asksHost || len(returns.Made) > 0:
-		return job.Downgrades{Failure: err.Error()}
+		return upgrades.Downgrades{Failure: err.Error()}
 	}
-	return job.Downgrades{}
+	return upgrades.Downgrades{}
 }
 
 // lossesOf returns the dangers that would refuse a rollback.
-func (w *Worker) lossesOf(ctx context.Context, rollback []job.Move, undoesFailure bool) []danger.Danger {
+func (w *Worker) lossesOf(ctx context.Context, rollback []upgrades.Move, undoesFailure bool) []danger.Danger {
 	how := quickSearch(rollbackDangerLimit)
 	if undoesFailure && len(rollback) > 0 {
 		how.lastGood = rollback[0].To
@@ -51,8 +52,8 @@ func (w *Worker) findDowngrades(ctx context.Context) {
 	asksHost := v != verdict.Unknown && (!v.Good() || w.job.Goal == job.GoalTest)
 	found := w.downgradesOf(ctx, w.Record.Outcome().Returns(), asksHost)
 	plan := w.Record.Plan()
-	if v.Good() && plan.BringsMajorUpgrade() && plan.Policy.MayBeUndone && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
-		found.Losses = w.lossesOf(ctx, job.MovesTo(plan.Host.Running, w.Record.Last().Running), false)
+	if v.Good() && plan.Comparison.BringsMajorUpgrade() && plan.Policy.MayBeUndone && len(w.tools.Nodes) > 1 { // if another node fails, we offer to undo this deploy too
+		found.Losses = w.lossesOf(ctx, upgrades.MovesTo(plan.Host.Running, w.Record.Last().Running), false)
 	}
 	w.Record.Add(record.Downgrades(found))
 }
@@ -72,7 +73,7 @@ func (w *Worker) keepUpgrade(ctx context.Context) {
 		return
 	}
 	w.recordMoves(ctx)
-	rebootDowngrades := len(w.downgradesOf(ctx, job.Returns{ByReboot: outcome.Returns().ByReboot}, true).ByReboot) > 0
+	rebootDowngrades := len(w.downgradesOf(ctx, upgrades.Returns{ByReboot: outcome.Returns().ByReboot}, true).ByReboot) > 0
 	if !rebootDowngrades && len(w.Record.Moves().LeftByReboot()) == 0 {
 		return
 	}
@@ -113,18 +114,18 @@ func (w *Worker) guardMayKeepUpgrade(ctx context.Context) bool {
 	if !plan.CanHaveGuard() || !w.Record.Outcome().MayKeepUpgrade() {
 		return false
 	}
-	return len(w.Record.Moves().Made()) > 0 || (plan.BringsMajorUpgrade() && len(w.majorUpgrades(ctx)) > 0)
+	return len(w.Record.Moves().Made()) > 0 || (plan.Comparison.BringsMajorUpgrade() && len(w.majorUpgrades(ctx)) > 0)
 }
 
 // majorUpgrades are those that a rollback of the activation would undo. There are none if the systems can't be read.
 func (w *Worker) majorUpgrades(ctx context.Context) (major []upgrade.Upgrade) {
 	plan := w.Record.Plan()
-	returns := job.Returns{ByRollback: job.MovesTo(plan.Host.Running, plan.ToRun())}
+	returns := upgrades.Returns{ByRollback: upgrades.MovesTo(plan.Host.Running, plan.ToRun())}
 	if w.tools.Nodes == nil || len(returns.Moves()) == 0 {
 		return nil
 	}
 	how := reading{limit: historyLimit, asksHost: w.Session.Alive(), copied: true}
-	services, err := w.readServices(ctx, job.SystemsOf(returns.Moves()), returns.Moves(), how)
+	services, err := w.readServices(ctx, upgrades.SystemsOf(returns.Moves()), returns.Moves(), how)
 	if err != nil {
 		return nil
 	}

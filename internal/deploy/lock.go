@@ -57,7 +57,7 @@ func (l *lock) around(ctx context.Context, phase job.Phase, act func(context.Con
 	switch p := l.Record.Plan(); {
 	case !p.NeedsHold(phase) || ctx.Err() != nil:
 		act(ctx)
-	case !p.Holds && p.StopsSwitch():
+	case !p.Holds && p.Lock.StopsSwitch:
 		if l.take(ctx) && l.stopSwitch(ctx) {
 			act(ctx)
 		}
@@ -148,7 +148,7 @@ func (l *lock) variables() shell.Vars {
 		who = *p.Host.Hold
 	}
 	after := p.Host.LastHold.Run + " "
-	if !p.TakesOver() { // one that has renewed its hold since the probe is alive after all
+	if !p.Lock.TakesOver { // one that has renewed its hold since the probe is alive after all
 		after += p.Host.LastHold.Until + "."
 	}
 	return shell.Vars{

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -35,7 +36,7 @@ func (w *Worker) trace(ctx context.Context, records []host.Origin, refused bool)
 		for _, match := range theirs.Matches() {
 			matches[match.Commit] = git.Ancestry(ctx, ours, &host.Stamp{Revision: &match})
 		}
-		lineage := job.Lineage{InStore: inStore(theirs.System), Ancestry: git.Ancestry(ctx, ours, theirs.Deployed), Matches: matches}
+		lineage := colleagues.Lineage{InStore: inStore(theirs.System), Ancestry: git.Ancestry(ctx, ours, theirs.Deployed), Matches: matches}
 		mainWins := theirs.System != job.SecretsLineage
 		if mainWins {
 			lineage.ReachedMain = git.ReachedMain(ctx, ours)
@@ -58,7 +59,7 @@ func (w *Worker) updateRecords(ctx context.Context) {
 	}
 }
 
-func updateScript(u job.RecordUpdate) string {
+func updateScript(u colleagues.Update) string {
 	action := "add"
 	if u.Replaces {
 		action = "replace"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
 	"github.com/deploy-ssh/deploy-ssh/tests/helpers/scripttest"
@@ -14,7 +14,7 @@ import (
 
 // This test is skipped without shellcheck, so it stands apart from those that run the scripts.
 func TestRecordScriptsAreClean(t *testing.T) {
-	tooltest.CheckScript(t, "match", updateScript(job.RecordUpdate{}))
+	tooltest.CheckScript(t, "match", updateScript(colleagues.Update{}))
 	tooltest.CheckScript(t, "revive", reviveScript([]string{"a.service"}, time.Minute).Text)
 }
 
@@ -23,16 +23,16 @@ func TestUpdatingARecord(t *testing.T) {
 	stamp, match := host.Stamp{Time: time.Unix(60, 0).UTC()}, host.Revision{Commit: strings.Repeat("a", 40)}
 	read := probe.Scripts.Program("oldsecrets.sh", nil).Call("origin_of", system).Call("say_old_secrets").String()
 	for name, c := range map[string]struct {
-		update job.RecordUpdate
+		update colleagues.Update
 		// matches are those of the deploy, the rollback and the secrets.
 		matches [3]int
 	}{
-		"a deploy":         {job.RecordUpdate{Kind: "deployed", System: system, Time: stamp.Time, Line: match.Line()}, [3]int{1, 0, 1}},
-		"a rollback":       {job.RecordUpdate{Kind: "rolled-back", System: system, Time: stamp.Time, Line: match.Line()}, [3]int{0, 1, 1}},
-		"secrets":          {job.RecordUpdate{Kind: "secrets", Time: stamp.Time, Line: match.Line()}, [3]int{0, 0, 2}},
-		"--overwrite":      {job.RecordUpdate{Kind: "secrets", Time: stamp.Time, Line: "[] " + stamp.Line(), Replaces: true}, [3]int{}},
-		"a newer record":   {job.RecordUpdate{Kind: "secrets", Line: match.Line()}, [3]int{0, 0, 1}},
-		"a damaged update": {job.RecordUpdate{Kind: "secrets", Time: stamp.Time, Line: `{"commit":"--all"}`}, [3]int{0, 0, 1}},
+		"a deploy":         {colleagues.Update{Kind: "deployed", System: system, Time: stamp.Time, Line: match.Line()}, [3]int{1, 0, 1}},
+		"a rollback":       {colleagues.Update{Kind: "rolled-back", System: system, Time: stamp.Time, Line: match.Line()}, [3]int{0, 1, 1}},
+		"secrets":          {colleagues.Update{Kind: "secrets", Time: stamp.Time, Line: match.Line()}, [3]int{0, 0, 2}},
+		"--overwrite":      {colleagues.Update{Kind: "secrets", Time: stamp.Time, Line: "[] " + stamp.Line(), Replaces: true}, [3]int{}},
+		"a newer record":   {colleagues.Update{Kind: "secrets", Line: match.Line()}, [3]int{0, 0, 1}},
+		"a damaged update": {colleagues.Update{Kind: "secrets", Time: stamp.Time, Line: `{"commit":"--all"}`}, [3]int{0, 0, 1}},
 	} {
 		scripttest.Each(t, name, func(t *testing.T, h *scripttest.Host) {
 			line := stamp.Line() + "\n"
@@ -77,7 +77,7 @@ func TestAMatchStartsTheRecordOfAnotherToolsRollback(t *testing.T) {
 	const file = "/nix/var/deploy-ssh-origins/a"
 	scripttest.Each(t, "no record", func(t *testing.T, h *scripttest.Host) {
 		h.Put(scripttest.Files{file: ""})
-		h.Output(updateScript(job.RecordUpdate{Kind: "rolled-back", System: "/nix/store/a", Line: "record\nmatch", Replaces: true}))
+		h.Output(updateScript(colleagues.Update{Kind: "rolled-back", System: "/nix/store/a", Line: "record\nmatch", Replaces: true}))
 		h.Expect(scripttest.Files{file: "", file + ":back": "record\nmatch\n"})
 	})
 }

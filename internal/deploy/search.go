@@ -10,8 +10,8 @@ import (
 	"github.com/sourcegraph/conc"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/wait"
@@ -37,7 +37,7 @@ func quickSearch(limit time.Duration) search {
 	return search{limit: limit, dataLimit: limit, copied: true}
 }
 
-func (w *Worker) inspect(ctx context.Context, moves []job.Move, how search) record.Inspection {
+func (w *Worker) inspect(ctx context.Context, moves []upgrades.Move, how search) record.Inspection {
 	how.start = time.Now()
 	if how.dataLimit > how.limit {
 		defer w.explainWait(ctx, how.limit)()
@@ -74,7 +74,7 @@ func (w *Worker) explainWait(ctx context.Context, after time.Duration) (stop fun
 }
 
 // addDangers appends those that are new and that matter for a move.
-func addDangers(all, more []danger.Danger, move job.Move) []danger.Danger {
+func addDangers(all, more []danger.Danger, move upgrades.Move) []danger.Danger {
 	for _, d := range more {
 		if (d.Kind == danger.Boot || !move.OnlyBoots) && !slices.Contains(all, d) {
 			all = append(all, d)
@@ -84,7 +84,7 @@ func addDangers(all, more []danger.Danger, move job.Move) []danger.Danger {
 }
 
 // dangersOf may return dangers together with an error.
-func (w *Worker) dangersOf(ctx context.Context, move job.Move, how search) (found record.Inspection, err error) {
+func (w *Worker) dangersOf(ctx context.Context, move upgrades.Move, how search) (found record.Inspection, err error) {
 	plan, limit := w.Record.Plan(), how.limit
 	movesData := !move.OnlyBoots && !move.Erases
 	// standing are the dangers that count if the search fails now.
@@ -130,7 +130,7 @@ func (w *Worker) within(ctx context.Context, start time.Time, limit time.Duratio
 }
 
 // readChange reads the systems of a move, without the host's facts.
-func (w *Worker) readChange(ctx context.Context, move job.Move, how search) (*danger.Change, error) {
+func (w *Worker) readChange(ctx context.Context, move upgrades.Move, how search) (*danger.Change, error) {
 	plan := w.Record.Plan()
 	systems, err := w.readSystems(ctx, thoroughly(how.copied), move.From, move.To)
 	if err != nil {
@@ -151,7 +151,7 @@ func (w *Worker) readChange(ctx context.Context, move job.Move, how search) (*da
 }
 
 // askAbout adds the host's facts to a change, and applies the rules.
-func (w *Worker) askAbout(ctx context.Context, c *danger.Change, move job.Move, copied bool) (found record.Inspection, err error) {
+func (w *Worker) askAbout(ctx context.Context, c *danger.Change, move upgrades.Move, copied bool) (found record.Inspection, err error) {
 	onHost, isContainer := w.hostStore(move.To, thoroughly(copied)), w.Record.Plan().Host.Container != ""
 	facts := func(q danger.Questions) (danger.Host, error) { return onHost.Facts(ctx, c.Login.User, q) }
 	if move.Erases {

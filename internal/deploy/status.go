@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/status"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
@@ -84,7 +85,7 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 		r.ProfileHistories = histories.State
 	}
 	if move, due := r.UntriedBoot(); due && w.tools.Nodes != nil {
-		r.Boot = w.inspect(ctx, []job.Move{move}, quickSearch(statusDangerLimit))
+		r.Boot = w.inspect(ctx, []upgrades.Move{move}, quickSearch(statusDangerLimit))
 	}
 	r.Downgrades = w.downgradesOf(ctx, r.Returns(), true)
 	if toplevels := r.SystemsToSurvey(); toplevels != nil {

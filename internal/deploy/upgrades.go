@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/bug"
 )
@@ -23,7 +24,7 @@ func (w *Worker) findDueBackups(ctx context.Context) {
 		return
 	}
 	isReadable := plan.Host.Valid || inStore(plan.ToRun()) || w.supply.buildHost() != nil
-	isCompared := plan.KnowsUpgrades() && plan.Comparison.Services != nil
+	isCompared := !plan.Upgrades.NeedsComparison && plan.Comparison.Services != nil
 	if isReadable && !isCompared {
 		w.Record.Add(w.compareServices(ctx, plan, thoroughly(plan.Host.Valid)))
 	}
@@ -33,13 +34,13 @@ func (w *Worker) findDueBackups(ctx context.Context) {
 func (w *Worker) announceUpgrades(ctx context.Context, left time.Duration) {
 	plan := w.Record.Plan()
 	// A healthy deploy makes no round trip for this, because the search for dangers has read its systems.
-	how := reading{limit: max(left, 2*time.Second), asksHost: plan.Rollback != nil || plan.FollowsFailure(), copied: true}
-	if w.tools.Nodes != nil && !plan.KnowsUpgrades() {
+	how := reading{limit: max(left, 2*time.Second), asksHost: plan.Rollback != nil || plan.Upgrades.FollowsFailure, copied: true}
+	if w.tools.Nodes != nil && plan.Upgrades.NeedsComparison {
 		if found := w.compareServices(ctx, plan, how); found.Moves != nil && (how.asksHost || found.Failure == "") {
 			w.Record.Add(found)
 		}
 	}
-	for _, line := range w.Record.Plan().UpgradeWarnings().Whole() {
+	for _, line := range w.Record.Plan().Upgrades.Warnings().Whole() {
 		if ctx.Err() == nil && !slices.Contains(w.warned, line) {
 			w.warned = append(w.warned, line)
 			w.Log.Say(report.Progress{Phase: w.Next().Name, Text: line, Warning: true})
@@ -50,28 +51,28 @@ func (w *Worker) announceUpgrades(ctx context.Context, left time.Duration) {
 // planUpgrades adds the upgrades to a plan, and what they mean for a failure.
 func (w Planner) planUpgrades(ctx context.Context, p *report.Planned) {
 	plan := w.Record.Plan()
-	if w.tools.Nodes != nil && (p.Built || plan.Host.Valid) && !plan.KnowsUpgrades() {
+	if w.tools.Nodes != nil && (p.Built || plan.Host.Valid) && plan.Upgrades.NeedsComparison {
 		w.Record.Add(w.compareServices(ctx, plan, thoroughly(plan.Host.Valid)))
 	}
 	w.Record.Plan().DescribeUpgrades(p)
 	if p.GoesBack != "" && plan.Settings.KeepsUpgrades() && plan.GoesBack() && w.Record.MayHaveMigrated() != "" {
 		p.GoesBack, p.KeepsUpgrade = "", true
-		p.OnlyDowngrades = w.Record.Plan().OnlyDowngrades()
+		p.OnlyDowngrades = w.Record.Plan().Upgrades.OnlyDowngrades()
 	}
 }
 
 // compareServices finds the upgrades of a plan.
 func (w *Worker) compareServices(ctx context.Context, plan *job.Plan, how reading) record.Compared {
-	moves := plan.UpgradeMoves()
-	services, err := w.readServices(ctx, plan.SystemsToCompare(), moves, how)
+	moves := plan.Upgrades.Moves
+	services, err := w.readServices(ctx, plan.Upgrades.SystemsToCompare(), moves, how)
 	if err != nil {
 		return record.Compared{Moves: moves, Failure: err.Error()}
 	}
-	return record.Compared(plan.Compare(services))
+	return record.Compared(plan.Upgrades.Compare(services))
 }
 
 // readServices reads some systems, and asks the host about the folders on which it depends whether a move is an upgrade.
-func (w *Worker) readServices(ctx context.Context, toplevels []string, moves []job.Move, how reading) (found job.Services, err error) {
+func (w *Worker) readServices(ctx context.Context, toplevels []string, moves []upgrades.Move, how reading) (found upgrades.Services, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, how.limit, errors.New("no answer within "+how.limit.String()))
 	defer cancel()
 	read := func() (err error) {

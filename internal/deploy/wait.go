@@ -18,7 +18,8 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 	began, awaited, pause := time.Now(), "", time.Duration(0)
 	defer func() { w.entry.waited += time.Since(began) }()
 	loginWorks := true
-	for what, limit := w.Record.Plan().Awaited(); what != ""; what, limit = w.Record.Plan().Awaited() {
+	for w.Record.Plan().Lock.Wait != nil {
+		what, limit := w.Record.Plan().Lock.Wait.For, w.Record.Plan().Lock.Wait.Limit
 		if w.entry.waited+time.Since(began) > limit {
 			w.Record.Add(record.Waited{Time: limit, For: what, InVain: true})
 			return
@@ -27,7 +28,7 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 			awaited = what
 			w.Log.Line(report.Wait, "waiting for "+what)
 		}
-		if guards := w.Record.Plan().AbandonedGuards(); len(guards) > 0 && loginWorks {
+		if guards := w.Record.Plan().Lock.AbandonedGuards; len(guards) > 0 && loginWorks {
 			loginWorks, _ = w.guard.ClearAbandoned(ctx, guards) // the next probe shows what that has achieved
 		}
 		if !wait.For(ctx, pause) {
@@ -44,7 +45,8 @@ func (w *Worker) awaitOtherDeploy(ctx context.Context) {
 		}
 		if known := w.Record.Plan().Known; failure == nil && !known.Preceded && h.Hold == nil {
 			known.Host = *h
-			if still, _ := job.Decide(w.job, known).Awaited(); still == what && slices.Equal(h.Guards, w.Record.Plan().Host.Guards) {
+			still := job.Decide(w.job, known).Lock.Wait
+			if still != nil && still.For == what && slices.Equal(h.Guards, w.Record.Plan().Host.Guards) {
 				continue // the record would keep each of hundreds of readings
 			}
 		}

@@ -6,7 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"cmp"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/lock"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -17,10 +21,10 @@ import (
 
 func TestWaitingForAnotherDeploy(t *testing.T) {
 	waits := question("wait", func(p *job.Plan) time.Duration {
-		_, limit := p.Awaited()
-		return limit
+		return cmp.Or(p.Lock.Wait, &lock.Wait{}).Limit
 	})
-	takesOver, beside := question("takes over", (*job.Plan).TakesOver), question("beside another deploy", (*job.Plan).BesideAnother)
+	takesOver := question("takes over", func(p *job.Plan) bool { return p.Lock.TakesOver })
+	beside := question("beside another deploy", func(p *job.Plan) bool { return p.Lock.BesideAnother })
 	canLock := question("can lock", (*job.Plan).CanHold)
 	locksInSwitch := question("the activation takes the lock", func(p *job.Plan) bool { return p.HoldsByActivation(job.Switch) })
 	unlocksEarly := question("the boot entry releases the lock", func(p *job.Plan) bool { return p.EndsWith(job.Finalize) })
@@ -77,16 +81,16 @@ func TestOverwritingAColleague(t *testing.T) {
 	byAnn := func(w *world) {
 		w.Source = &job.Source{Deployer: host.Deployer{User: "bob"}, Revisions: map[string]*host.Revision{"web": {Commit: strings.Repeat("b", 40)}}}
 		w.Host.Origins = []host.Origin{{System: system(4), Deployed: &host.Stamp{Deployer: host.Deployer{User: "ann"}, Revision: &host.Revision{Commit: strings.Repeat("a", 40)}}}}
-		w.Lineage = map[string]job.Lineage{system(4): {Ancestry: verdict.Lacks}}
+		w.Lineage = map[string]colleagues.Lineage{system(4): {Ancestry: verdict.Lacks}}
 	}
 	records := func(text string, want bool) move {
-		return question("the deploy record has "+text, func(p *job.Plan) bool { return strings.Contains(p.Stamp(today), text) })(want)
+		return question("the deploy record has "+text, func(p *job.Plan) bool { return strings.Contains(p.Colleagues.Record(today), text) })(want)
 	}
-	canPull := func(w *world) { w.Lineage[system(4)] = job.Lineage{Ancestry: verdict.Behind, CanPull: true} }
+	canPull := func(w *world) { w.Lineage[system(4)] = colleagues.Lineage{Ancestry: verdict.Behind, CanPull: true} }
 	leaves := func(n int) move { return records(system(n), true) }
 	situations{
 		"we lack her commit":                 {refused("does not contain")},
-		"we have pulled it":                  {func(w *world) { w.Lineage[system(4)] = job.Lineage{Ancestry: verdict.Contains} }, goesOn, noNotes, records("bbbb", true)},
+		"we have pulled it":                  {func(w *world) { w.Lineage[system(4)] = colleagues.Lineage{Ancestry: verdict.Contains} }, goesOn, noNotes, records("bbbb", true)},
 		"--overwrite":                        {func(w *world) { w.Deploy.Overwrite = new(true) }, goesOn, says("overwriting")},
 		"a saved plan has allowed it":        {savePlan, goesOn},
 		"a test replaces what runs":          {goal(job.GoalTest), is(verdict.Refused)},

@@ -2,6 +2,7 @@ package job
 
 import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 )
 
 // This file has what the search for dangers needs to know about the job and the host's past.
@@ -23,7 +24,7 @@ func (p *Plan) BeforeFailure() string {
 }
 
 // RememberedDowngrades returns those that the host has recorded for the target of a move, after a failed deploy or a test.
-func (p *Plan) RememberedDowngrades(move Move) []string {
+func (p *Plan) RememberedDowngrades(move upgrades.Move) []string {
 	if p.Host.Failure == nil {
 		return nil
 	}

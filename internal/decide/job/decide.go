@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/containers"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/lock"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/stale"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -31,15 +34,15 @@ type Known struct {
 	// Steps has the answers to the guards and checks of steps, by the name of the step.
 	Steps map[string]steps.Seen
 	// Comparison says which services get another version.
-	Comparison Comparison
-	// Lineage is what the deployer knows about the systems of [Plan.Replaces], by toplevel.
-	Lineage map[string]Lineage
+	Comparison upgrades.Comparison
+	// Lineage is what the deployer knows about the systems of [Plan.ComparedRecords], by toplevel.
+	Lineage map[string]colleagues.Lineage
 	// Watched says that the rollout relies on the watch after this deploy.
 	Watched bool
 	// FirstProbe and OtherRollbacks let a rollback recognise another one that runs at the same time.
 	FirstProbe     *host.Host
 	OtherRollbacks []time.Time
-	Tenure
+	lock.Tenure
 }
 
 // Plan is what a deploy does on a host. It never changes: when more is known, [Decide] makes a new one.
@@ -53,6 +56,9 @@ type Plan struct {
 	// Rollbacks has the targets of the verb rollback.
 	Rollbacks  rollback.Plan
 	Containers containers.Plan
+	Upgrades   upgrades.Plan
+	Colleagues colleagues.Plan
+	Lock       lock.Plan
 	Stale      stale.Plan
 	// Destination is the target of a rollback of the system.
 	Destination verdict.Destination
@@ -98,6 +104,8 @@ func Decide(j Job, k Known) *Plan {
 	if j.Goal == GoalVisit {
 		p.Containers = p.decideContainers()
 		p.Stale = p.decideStale()
+		p.Colleagues = p.decideColleagues()
+		p.Lock = p.decideLock()
 		return p
 	}
 	p.End = p.firstRefusal(hostRefusals)
@@ -122,8 +130,10 @@ func Decide(j Job, k Known) *Plan {
 	p.IsUpToDate = p.systemIsUpToDate() && !(p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	p.Work = p.work()
 	p.Secrets = secrets.Decide(p.secretsInputs())
+	p.Upgrades = p.decideUpgrades()
+	p.Colleagues = p.decideColleagues()
 	if p.HasSteps() {
-		node := p.withDueBackups(p.withRedone())
+		node := p.Upgrades.WithDueBackups(p.withRedone())
 		p.Before = steps.Due(node, steps.Before, p.Work, p.Steps)
 		p.After = steps.Due(node, steps.After, p.Work, p.Steps)
 	}
@@ -140,7 +150,8 @@ func Decide(j Job, k Known) *Plan {
 	if why := p.movedSincePlan(); why != nil {
 		p.End, p.Detail, p.Notes = ends(verdict.Stale, why), "", nil
 	}
-	if what, _ := p.Awaited(); what != "" {
+	p.Lock = p.decideLock()
+	if p.Lock.Wait != nil {
 		p.Phases = slices.Insert(p.Phases, slices.Index(p.Phases, Probe)+1, Wait)
 	}
 	return p

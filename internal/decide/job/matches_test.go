@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -23,11 +24,11 @@ func annDeployedOurSystem(w *world) {
 	upToDate(w)
 	w.Source = &job.Source{Deployer: host.Deployer{User: "bob"}, Revisions: map[string]*host.Revision{"web": {Commit: "b", Committed: today}}}
 	w.Host.Origins = []host.Origin{{System: system(5), Deployed: annsStamp()}}
-	w.Lineage = map[string]job.Lineage{system(5): {Ancestry: verdict.Lacks}, job.SecretsLineage: {Ancestry: verdict.Lacks}}
+	w.Lineage = map[string]colleagues.Lineage{system(5): {Ancestry: verdict.Lacks}, job.SecretsLineage: {Ancestry: verdict.Lacks}}
 }
 
 func ancestryOf(key string, ancestry verdict.Ancestry) move {
-	return func(w *world) { w.Lineage[key] = job.Lineage{Ancestry: ancestry} }
+	return func(w *world) { w.Lineage[key] = colleagues.Lineage{Ancestry: ancestry} }
 }
 
 var (
@@ -48,7 +49,7 @@ var (
 )
 
 func TestKeepingTheSystemsRecordsCurrent(t *testing.T) {
-	stamps := question("writes a new record", func(p *job.Plan) bool { return p.SystemStamp(today) != "" })
+	stamps := question("writes a new record", func(p *job.Plan) bool { return p.Colleagues.SystemRecord(today) != "" })
 	restored := func(w *world) { w.Host.Origins[0].RolledBack = annsStamp() }
 	another := all(runs(4), boots(4), func(w *world) { w.Host.Origins[0].System = system(4) })
 	situations{
@@ -108,7 +109,7 @@ func TestReplacingAColleaguesProfile(t *testing.T) {
 		}
 	}
 	older := func(w *world) { w.Source.Revisions["web"].Committed = today.Add(-2 * time.Hour) }
-	leaves := question("the record names the package", func(p *job.Plan) bool { return strings.Contains(p.Stamp(today), system(12)) })
+	leaves := question("the record names the package", func(p *job.Plan) bool { return strings.Contains(p.Colleagues.Record(today), system(12)) })
 	situations{
 		"we lack her commit":          {because(cause.OthersWork), says(named), comparesRecords(1)},
 		"the node has no system":      {noSystem, because(cause.OthersWork)},

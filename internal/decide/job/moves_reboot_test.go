@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
 
@@ -21,7 +22,7 @@ func TestOnlyOurRebootErases(t *testing.T) {
 		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}, SystemDue: true, Reboot: boot.Reboot{Cause: tt.reboot}}
 		p.Goal, p.Here, p.Node.Toplevel, p.Variant.System = GoalSwitch, tt.here, storepath.MustParse(next), next
 		p.Host.Running, p.Host.Profile, p.Host.Booted = next, next, "/booted"
-		if got := p.Moves(); slices.Contains(got, Move{From: "/booted", To: next, Erases: true}) != tt.erases {
+		if got := p.Moves(); slices.Contains(got, upgrades.Move{From: "/booted", To: next, Erases: true}) != tt.erases {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

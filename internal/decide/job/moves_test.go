@@ -5,6 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 )
@@ -14,17 +15,17 @@ func TestMoves(t *testing.T) {
 	for _, tt := range []struct {
 		name, runs, profile string
 		goal                Goal
-		want                []Move
+		want                []upgrades.Move
 	}{
-		{"a switch", "/old", "/old", GoalSwitch, []Move{{From: "/old", To: next}}},
-		{"only the boot entry", "/old", "/old", GoalBoot, []Move{{From: "/old", To: next}}},
-		{"the new system is on test", next, "/old", GoalSwitch, []Move{{From: "/old", To: next, OnlyBoots: true}}},
-		{"another system is on test", "/tested", "/old", GoalSwitch, []Move{{From: "/tested", To: next}, {From: "/old", To: next, OnlyBoots: true}}},
-		{"one more test", "/tested", "/old", GoalTest, []Move{{From: "/tested", To: next}}},
+		{"a switch", "/old", "/old", GoalSwitch, []upgrades.Move{{From: "/old", To: next}}},
+		{"only the boot entry", "/old", "/old", GoalBoot, []upgrades.Move{{From: "/old", To: next}}},
+		{"the new system is on test", next, "/old", GoalSwitch, []upgrades.Move{{From: "/old", To: next, OnlyBoots: true}}},
+		{"another system is on test", "/tested", "/old", GoalSwitch, []upgrades.Move{{From: "/tested", To: next}, {From: "/old", To: next, OnlyBoots: true}}},
+		{"one more test", "/tested", "/old", GoalTest, []upgrades.Move{{From: "/tested", To: next}}},
 		{"a push", "/old", "/old", GoalPush, nil},
 		{"nothing runs", "", "/old", GoalSwitch, nil},
-		{"no default", "/old", "", GoalSwitch, []Move{{From: "/old", To: next}}},
-		{"the new system is the default", "/old", next, GoalSwitch, []Move{{From: "/old", To: next}}},
+		{"no default", "/old", "", GoalSwitch, []upgrades.Move{{From: "/old", To: next}}},
+		{"the new system is the default", "/old", next, GoalSwitch, []upgrades.Move{{From: "/old", To: next}}},
 	} {
 		p := &Plan{Job: Job{Policy: PolicyOf(Options{})}, SystemDue: true}
 		p.Goal, p.RebootMode, p.Node.Toplevel, p.Variant.System = tt.goal, nodemap.RebootNever, storepath.MustParse(next), next

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -24,7 +25,7 @@ func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 		out.Warnings = out.Warnings.Add("the boot loader itself would be installed anew")
 	}
 	out.Warnings = out.Warnings.Add(warnings(p.Host, p.Assessment)...)
-	out.Warnings = out.Warnings.Add(p.BackupWarnings()...)
+	out.Warnings = out.Warnings.Add(p.Upgrades.BackupWarnings()...)
 	out.BootEntryUnreadable = slices.ContainsFunc(verdict.Differences(p.ToRun(), p.ToBoot(), p.Host), func(d verdict.Difference) bool {
 		return d.Kind == verdict.EntryUnreadable
 	})
@@ -49,7 +50,7 @@ func (p *Plan) DescribeReboot(out *report.Planned) {
 
 // warnings are what an operator should know about a host before a deploy, whatever system is wanted.
 func warnings(h host.Host, a verdict.Assessment) []string {
-	all := Downgraded(a)
+	all := upgrades.Downgraded(a)
 	if a.Failure != nil {
 		all = append(all, verdict.DescribeFailure(a.Failure))
 	}

@@ -35,7 +35,11 @@ var planRefusals = []refusal{
 	{check: (*Plan).namesake},
 	{check: (*Plan).changesFrozenHost},
 	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.UselessRollback })},
-	{check: (*Plan).overwrites},
+	{check: func(p *Plan) *verdict.Decision {
+		notes, refusal := p.Colleagues.Check()
+		p.Notes = append(p.Notes, notes...)
+		return refusal
+	}},
 	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.Overwrite })},
 	{check: (*Plan).admitProfiles, except: []Goal{GoalSecrets}},
 	{check: (*Plan).missingSpecialisation},

@@ -28,21 +28,9 @@ func (p *Plan) NoRescueReboot() string {
 	return p.Job.NoRescueReboot()
 }
 
-// BehindOwnSwitch reports whether this run must activate a system while an earlier activation of deploy-ssh still runs, or has left jobs.
-func (p *Plan) BehindOwnSwitch() bool {
-	h := p.Host
-	leftJobs := len(h.SwitchJobs) > 0 && h.LockHolder == "" && h.Unproven != nil
-	return p.MakesRun() && !p.Nested && (h.Switching() || leftJobs)
-}
-
-// StopsSwitch reports whether the run stops that earlier activation, as rollback --force-unlock does.
-func (p *Plan) StopsSwitch() bool {
-	return p.Rollback.ForcesUnlock() && p.SystemDue && p.BehindOwnSwitch()
-}
-
 // Refuge is the system to which the rollback timer returns a host; empty for none. It is never one whose switch this run has stopped.
 func (p *Plan) Refuge(from host.Host) string {
-	if !p.StopsSwitch() {
+	if !p.Lock.StopsSwitch {
 		return verdict.Refuge(from, p.ToRun())
 	}
 	if good := verdict.StartingPoint(from, p.ToRun()); good != p.ToRun() {

@@ -55,7 +55,7 @@ func TestWhichSwitchARollbackStops(t *testing.T) {
 		p := &Plan{Job: j, SystemDue: true}
 		p.Host.Runs = []host.Run{{Name: host.Activating, State: "running"}}
 		tt.change(p)
-		if got := p.StopsSwitch(); got != tt.stops {
+		if got := p.decideLock().StopsSwitch; got != tt.stops {
 			t.Errorf("%s: expected %v, got %v", tt.name, tt.stops, got)
 		}
 	}

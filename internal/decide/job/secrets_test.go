@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -37,7 +38,7 @@ func TestSecretsOfAColleague(t *testing.T) {
 	age := nodemap.Source{Age: "/nix/store/source/a.age"}
 	replaces, removes, fills := secret("a", age, host.SecretChanged), secret("b", age, host.SecretExtra), secret("c", age, host.SecretMissing)
 	renews := secret("d", nodemap.Source{Command: []string{"pass"}}, host.SecretChanged)
-	pulled := func(w *world) { w.Lineage[job.SecretsLineage] = job.Lineage{Ancestry: verdict.Contains} }
+	pulled := func(w *world) { w.Lineage[job.SecretsLineage] = colleagues.Lineage{Ancestry: verdict.Contains} }
 	earlierRelease := func(w *world) {
 		w.Host.Origins = []host.Origin{{System: w.Host.Running, Deployed: w.Host.SecretFacts.Origin}}
 		w.Host.SecretFacts = host.SecretFacts{}
@@ -54,7 +55,7 @@ func TestSecretsOfAColleague(t *testing.T) {
 		"an old value":              {replaces, refused("does not contain"), alone, refused("remove a,")},
 		"the text of a colmena key": {secret("a", nodemap.Source{Option: nodemap.KeyText{Key: "a"}}, host.SecretChanged), refused("remove a,")},
 		"they have renamed a secret": {removes, secret("e", age, host.SecretMissing), func(w *world) {
-			w.Lineage[job.SecretsLineage] = job.Lineage{}
+			w.Lineage[job.SecretsLineage] = colleagues.Lineage{}
 			w.Source.Revisions["web"].Committed = today
 			w.Ciphertexts = map[string]string{age.Age: "leaked"}
 		}, goesOn, func(w *world) {
@@ -78,7 +79,7 @@ func TestSecretsOfAColleague(t *testing.T) {
 		w.Source = &job.Source{Deployer: host.Deployer{User: "bob"}, Revisions: map[string]*host.Revision{"web": {Commit: "old"}}}
 		w.Host.SecretFacts.Origin = &host.Stamp{Deployer: host.Deployer{User: "ann"}, Revision: &host.Revision{Commit: "new"}}
 		w.Host.SecretFacts.Declared = []string{"a", "b", "c", "d"}
-		w.Lineage = map[string]job.Lineage{job.SecretsLineage: {Ancestry: verdict.Lacks}}
+		w.Lineage = map[string]colleagues.Lineage{job.SecretsLineage: {Ancestry: verdict.Lacks}}
 	})
 }
 

@@ -99,7 +99,7 @@ func (p *Plan) Foreseen() []steps.Planned {
 	if !p.HasSteps() {
 		return nil
 	}
-	all := p.foreseeSteps(p.withRedone())
+	all := p.Upgrades.Foresee(p.withRedone(), p.Steps)
 	for i := range all {
 		if step, _ := p.Step(all[i].Name); step.Acts() {
 			all[i].Command = steps.DescribeAction(step)

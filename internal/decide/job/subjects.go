@@ -34,7 +34,7 @@ func (p *Plan) decideStale() stale.Plan {
 		Found: p.Host.Stale, OwnService: p.Host.DeployerService,
 		MayBeGuarded: hasSystem && p.CanHaveGuard() && p.Policy.KeepsOldSecrets,
 		Running:      p.Host.Running, Next: p.ToRun(),
-		BringsMajorUpgrade: p.BringsMajorUpgrade(), PlacesSecrets: p.Secrets.Due,
+		BringsMajorUpgrade: p.Comparison.BringsMajorUpgrade(), PlacesSecrets: p.Secrets.Due,
 	}
 	if p.SystemDue && p.Activates && p.Needs(verdict.ActActivate) {
 		in.SwitchesFrom = p.OldSystem()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -14,21 +15,21 @@ func activates(n int) move { return question("system to run", (*job.Plan).ToRun)
 
 func TestWhichSpecialisationRuns(t *testing.T) {
 	shown := question("specialisation in the plan", func(p *job.Plan) string { return described(p).WantedSpecialisation })
-	compares := func(moves ...job.Move) move {
+	compares := func(moves ...upgrades.Move) move {
 		return question("searched for dangers", func(p *job.Plan) string { return fmt.Sprint(p.Moves()) })(fmt.Sprint(moves))
 	}
-	bases, variants := job.Move{From: system(4), To: system(5)}, job.Move{From: system(40), To: system(50)}
+	bases, variants := upgrades.Move{From: system(4), To: system(5)}, upgrades.Move{From: system(40), To: system(50)}
 	situations{
 		"the host keeps its own":       {runsGUI(4), hasGUI(5), activates(50), shown("gui"), does("copy switch review finalize"), says("keeps its specialisation"), says(`"gui" of generation 4`), compares(variants, bases)},
 		"the new system lacks it":      {runsGUI(4), refused("not in the new system"), goal(job.GoalPush), goesOn, noNotes},
 		"a boot entry is for the base": {goal(job.GoalBoot), noNotes, runsGUI(4), activates(5), compares(bases), boots(5), compares()},
-		"its base runs":                {wantsGUI, upToDate, goesOn, compares(job.Move{From: system(5), To: system(50)}), func(w *world) { w.Host.Loader = "" }, question("unreadable entry", func(p *job.Plan) bool { return described(p).BootEntryUnreadable })(true)},
+		"its base runs":                {wantsGUI, upToDate, goesOn, compares(upgrades.Move{From: system(5), To: system(50)}), func(w *world) { w.Host.Loader = "" }, question("unreadable entry", func(p *job.Plan) bool { return described(p).BootEntryUnreadable })(true)},
 		"it is only on test":           {runsGUI(5), goesOn, boots(5), is(verdict.Unchanged), goal(job.GoalDryActivate), goesOn},
 		"an older one is on test":      {runsGUI(3), hasGUI(5), says("which is not generation 4")},
 		"secrets don't change it":      {wantsGUI, goal(job.GoalSecrets), activates(4), runsGUI(4), activates(40)},
 		"a rollback ignores the map's": {wantsGUI, hasGUI(3), rollsBack, activates(3), func(w *world) { w.Deploy.Specialisation = new("gui") }, activates(30)},
 		"it is no drift":               {runsGUI(4), hasGUI(5), omits("different system"), omits("another system"), boots(3), says("boots a different system")},
-		"its base becomes the default": {runsGUI(5), compares(job.Move{From: system(4), To: system(5), OnlyBoots: true}),
+		"its base becomes the default": {runsGUI(5), compares(upgrades.Move{From: system(4), To: system(5), OnlyBoots: true}),
 			question("system in the history", func(p *job.Plan) string { return p.SystemChange("id").System })(system(5))},
 		"its base is the default already": {runsGUI(4), hasGUI(5), boots(5), compares(variants, bases)},
 	}.run(t)

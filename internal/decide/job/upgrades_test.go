@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 )
@@ -13,7 +14,7 @@ func TestSystemsToCompareForUpgrades(t *testing.T) {
 	numbers := strings.NewReplacer(system(2), "2", system(3), "3", system(4), "4", system(5), "5")
 	compares := question("moves", func(p *job.Plan) string {
 		var moves []string
-		for _, m := range p.UpgradeMoves() {
+		for _, m := range p.Upgrades.Moves {
 			moves = append(moves, numbers.Replace(m.From+"→"+m.To))
 		}
 		return strings.Join(moves, " ")
@@ -48,12 +49,12 @@ func TestBackupSteps(t *testing.T) {
 			w.node.Before = []nodemap.Step{{Name: "dump", Run: nodemap.Command{Script: "dump"}, OnUpgrade: services}}
 		}
 	}
-	compared := func(c job.Comparison) move {
-		c.Moves, c.Services = []job.Move{{From: system(4), To: system(5)}}, []string{"shop", "nginx", "container@db/postgresql"}
+	compared := func(c upgrades.Comparison) move {
+		c.Moves, c.Services = []upgrades.Move{{From: system(4), To: system(5)}}, []string{"shop", "nginx", "container@db/postgresql"}
 		return func(w *world) { w.Comparison = c }
 	}
-	upgrades := func(service string, keepsData bool) move {
-		return compared(job.Comparison{Leaving: []job.Leaving{{Service: service, KeepsData: keepsData}}})
+	upgraded := func(service string, keepsData bool) move {
+		return compared(upgrades.Comparison{Leaving: []upgrades.Leaving{{Service: service, KeepsData: keepsData}}})
 	}
 	state := question("the step", func(p *job.Plan) steps.State {
 		all := p.Foreseen()
@@ -65,19 +66,19 @@ func TestBackupSteps(t *testing.T) {
 		}
 		return all[0].State
 	})
-	warns := question("warnings", func(p *job.Plan) string { return strings.Join(p.BackupWarnings(), "\n") })
+	warns := question("warnings", func(p *job.Plan) string { return strings.Join(p.Upgrades.BackupWarnings(), "\n") })
 	situations{
-		"an edit":                     {backup("*"), compared(job.Comparison{}), state(steps.Skipped), warns("")},
-		"an upgrade":                  {backup("*"), upgrades("shop", true), state(steps.Runs)},
-		"a service without data":      {backup("*"), upgrades("nginx", false), state(steps.Skipped)},
-		"the same, by name":           {backup("nginx.service"), upgrades("nginx", false), state(steps.Runs), warns("")},
-		"another service":             {backup("postgres*"), upgrades("shop", true), state(steps.Skipped), warns("")},
-		"a service in a container":    {backup("postgres*"), upgrades("container@db/postgresql", true), state(steps.Runs)},
+		"an edit":                     {backup("*"), compared(upgrades.Comparison{}), state(steps.Skipped), warns("")},
+		"an upgrade":                  {backup("*"), upgraded("shop", true), state(steps.Runs)},
+		"a service without data":      {backup("*"), upgraded("nginx", false), state(steps.Skipped)},
+		"the same, by name":           {backup("nginx.service"), upgraded("nginx", false), state(steps.Runs), warns("")},
+		"another service":             {backup("postgres*"), upgraded("shop", true), state(steps.Skipped), warns("")},
+		"a service in a container":    {backup("postgres*"), upgraded("container@db/postgresql", true), state(steps.Runs)},
 		"a system that isn't built":   {backup("*"), state(steps.Later)},
-		"a failed comparison":         {backup("shop"), compared(job.Comparison{Failure: "no answer"}), state(steps.Runs)},
+		"a failed comparison":         {backup("shop"), compared(upgrades.Comparison{Failure: "no answer"}), state(steps.Runs)},
 		"a retry":                     {backup("*"), failedSwitch(4, 5), state("")},
 		"a return to the good system": {backup("*"), failedSwitch(5, 3), state(steps.Skipped)},
 		"a rollback":                  {backup("*"), runs(3), rollbackTo(2), state(steps.Skipped)},
-		"a mistyped name":             {backup("shop", "shpo"), compared(job.Comparison{}), warns(`onUpgrade of the step "dump" matches no service: shpo`)},
+		"a mistyped name":             {backup("shop", "shpo"), compared(upgrades.Comparison{}), warns(`onUpgrade of the step "dump" matches no service: shpo`)},
 	}.run(t)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
@@ -15,7 +16,7 @@ import (
 
 // Inspection has the dangers of the new system.
 type Inspection struct {
-	Moves   []job.Move
+	Moves   []upgrades.Move
 	Dangers []danger.Danger
 	// Pending are the dangers that a step before the activation may remove. They are judged after the steps.
 	Pending []danger.Danger
@@ -131,7 +132,7 @@ func (r *Record) PendingDangers() []danger.Danger {
 }
 
 // Inspected reports whether the last search for dangers was about these moves, and still counts.
-func (r *Record) Inspected(moves []job.Move) bool {
+func (r *Record) Inspected(moves []upgrades.Move) bool {
 	e, _ := last[Inspection](r)
 	return slices.Equal(e.Moves, moves) && (len(e.Pending) == 0 || slices.ContainsFunc(e.Pending, r.awaitsStepFor))
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/moved"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -19,7 +19,7 @@ import (
 // This file has the one rule for every return to an earlier system: the result names the services that it downgrades.
 
 // Returns are the moves to an earlier system that a deploy has made, or left open. It needs a record with an end.
-func (r Outcome) Returns() (all job.Returns) {
+func (r Outcome) Returns() (all upgrades.Returns) {
 	p, now, v := r.plan, r.Last(), r.End().Verdict
 	if p.Node.NoSystem || !p.Goal.ChangesHosts() {
 		return all
@@ -27,18 +27,18 @@ func (r Outcome) Returns() (all job.Returns) {
 	started := r.mayHaveStartedSystem()
 	switch {
 	case started && p.Policy.MayBeUndone && (v == verdict.Unknown || v == verdict.NoLogin): // the host may yet roll back by itself
-		all.ByRollback = job.MovesTo(p.OldSystem(), p.ToRun())
+		all.ByRollback = upgrades.MovesTo(p.OldSystem(), p.ToRun())
 	case r.toUndo() == undoSystem:
-		all.ByRollback = job.MovesTo(r.rollbackTarget().System, now.Running)
+		all.ByRollback = upgrades.MovesTo(r.rollbackTarget().System, now.Running)
 	}
 	if !p.Policy.MayBeUndone || !r.seenAfter() {
 		return all
 	}
 	if started && now.BaseOf(now.Running) != p.ToBoot() && v != verdict.Unknown {
-		all.Made = job.MovesTo(now.Running, p.ToRun(), p.Host.Running)
+		all.Made = upgrades.MovesTo(now.Running, p.ToRun(), p.Host.Running)
 	}
 	if a := r.assessment(); a.Boots != p.ToBoot() {
-		all.ByReboot = job.ReturnsOf(now, a).ByReboot
+		all.ByReboot = upgrades.ReturnsOf(a, now.BaseOf(a.Runs)).ByReboot
 	}
 	return all
 }
@@ -58,7 +58,7 @@ func (r Outcome) mayHaveStartedSystem() bool {
 }
 
 // Downgrades has what the [Outcome.Returns] do to services that keep data. It changes no verdict.
-type Downgrades job.Downgrades
+type Downgrades upgrades.Downgrades
 
 func (Downgrades) assess(*Record) finding { return finding{} }
 
@@ -72,7 +72,7 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	result.Losses = found.Losses
 	kept, triedEntry := last[UpgradeKept](r.Record)
 	hasEntry := triedEntry && kept.failure(r.Record) == nil
-	result.Notes = result.Notes.Add(p.BackupWarnings()...)
+	result.Notes = result.Notes.Add(p.Upgrades.BackupWarnings()...)
 
 	var lines message.Notes
 	if why, ok := last[RollbackWithheld](r.Record); ok {
@@ -93,7 +93,7 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	case len(found.ByReboot)+len(leftByReboot) > 0 && p.Goal.Boots():
 		lines = lines.Add("the boot entry stays old, because " + cmp.Or(string(lastOrZero[EntryWithheld](r.Record)), r.EntryObstacle(), "it could not be checked"))
 	}
-	if p.Rollback == nil && p.KnowsUpgrades() && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
+	if p.Rollback == nil && !p.Upgrades.NeedsComparison && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
 		result.Upgrades = p.Comparison.Brought
 		found.Made = slices.DeleteFunc(slices.Clone(result.Upgrades), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}
@@ -101,9 +101,9 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 		found.Made = nil
 	}
 	if p.Rollback != nil && r.mayHaveStartedSystem() {
-		found.Made, _ = p.RollbackChanges()
+		found.Made, _ = p.Upgrades.RollbackChanges()
 	}
-	lines = append(lines, job.Downgrades(found).Lines()...)
+	lines = append(lines, upgrades.Downgrades(found).Lines()...)
 	lines = lines.Add(lists.Map(leftByReboot, moved.Copy.RebootWarning)...).Add(r.Moves().notes()...)
 	if result.Verdict.Good() {
 		result.Notes = append(result.Notes, lines...)
@@ -130,7 +130,7 @@ func (r Steps) backups() (names []string) {
 func (r Outcome) backupBlocksRepair() bool {
 	e, _ := r.failure().(Stepped)
 	step, _ := r.job.Step(e.Name)
-	return step.IsBackup() && r.plan.FollowsFailure()
+	return step.IsBackup() && r.plan.Upgrades.FollowsFailure
 }
 
 // Unfinished are the open steps without the backups that have succeeded and leave nothing to undo.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -61,7 +62,7 @@ type Probed struct {
 	Host    *host.Host
 	At      time.Time
 	Failure *cause.Failure
-	// Orphaned and Nested are those of [job.Tenure].
+	// Orphaned and Nested are those of [lock.Tenure].
 	Orphaned, Nested bool
 }
 
@@ -75,7 +76,7 @@ func (e Probed) update(k *job.Known) {
 func (e Probed) assess(r *Record) finding { return Failed{e.Failure}.assess(r) }
 
 // Traced is what the deployer has found out about the systems that the deploy replaces.
-type Traced map[string]job.Lineage
+type Traced map[string]colleagues.Lineage
 
 func (e Traced) update(k *job.Known)  { k.Lineage = e }
 func (Traced) assess(*Record) finding { return finding{} }

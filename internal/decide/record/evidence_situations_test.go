@@ -14,7 +14,7 @@ import (
 func shopGoes(from, to string) move {
 	return all(probe, func(w *world) {
 		shop := []upgrade.Upgrade{{Service: "shop", Program: "shop", Before: from, After: to, Downgrade: from > to}}
-		w.add(record.Compared{Moves: w.r.Plan().UpgradeMoves(), Upgrades: shop, Brought: shop})
+		w.add(record.Compared{Moves: w.r.Plan().Upgrades.Moves, Upgrades: shop, Brought: shop})
 	})
 }
 
@@ -52,7 +52,7 @@ func TestNoAdviceLeadsAwayFromTheData(t *testing.T) {
 }
 
 func TestARollbackNamesTheDirectionOfEachVersion(t *testing.T) {
-	warns := question("warnings", func(w *world) string { return strings.Join(w.r.Plan().UpgradeWarnings().Whole(), "\n") })
+	warns := question("warnings", func(w *world) string { return strings.Join(w.r.Plan().Upgrades.Warnings().Whole(), "\n") })
 	situations{
 		"down":     {shopGoes("2.3", "1.7"), warns("this downgrades shop 2.3 → 1.7; data is not rolled back")},
 		"up":       {shopGoes("1.7", "2.3"), warns("this upgrades shop 1.7 → 2.3")},

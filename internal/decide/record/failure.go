@@ -55,7 +55,7 @@ func (r Outcome) failedDowngrades() []string {
 	var own []upgrade.Upgrade
 	switch lastGoodIsOlder := len(earlier[p.Host.BaseOf(p.Assessment.LastGood)]) > 0; {
 	case p.Rollback != nil:
-		own, _ = p.RollbackChanges()
+		own, _ = p.Upgrades.RollbackChanges()
 	case lastGoodIsOlder:
 		own = slices.DeleteFunc(slices.Clone(p.Comparison.Brought), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}

@@ -20,7 +20,7 @@ func (Held) update(k *job.Known) { k.Holds = true }
 
 func (Held) assess(r *Record) (f finding) {
 	switch p := r.plan; {
-	case !p.TakesOver():
+	case !p.Lock.TakesOver:
 	case p.Orphaned:
 		f.note("took over the lock from " + p.Host.Hold.String() + ", whose process has exited")
 	default:
@@ -57,7 +57,7 @@ func (e Waited) assess(r *Record) (f finding) {
 	if !e.InVain {
 		return Note(text).assess(r)
 	}
-	if f = ends(verdict.Locked, text); r.plan.Host.Hold != nil && !r.plan.TakesOver() {
+	if f = ends(verdict.Locked, text); r.plan.Host.Hold != nil && !r.plan.Lock.TakesOver {
 		f.note("to wait longer, raise --lock-attempts; rollback --force-unlock does not wait")
 	}
 	return f

@@ -52,7 +52,7 @@ func (r Moves) mayEndStops() bool {
 	p, end := r.plan, r.End()
 	changesHost := p.Goal.ChangesHosts() && p.Goal != job.GoalSecrets && p.Goal != job.GoalVisit
 	isKeptOut := end != nil && (end.Cause.Kind == cause.Frozen || end.Verdict == verdict.Locked || end.Verdict == verdict.Stale)
-	isBusy := p.BesideAnother() || p.Preceded || len(p.Host.Guards) > 0
+	isBusy := p.Lock.BesideAnother || p.Preceded || len(p.Host.Guards) > 0
 	return changesHost && r.has(admitted) && !isKeptOut && !isBusy
 }
 

@@ -29,7 +29,7 @@ func (r System) RevivalIsDue() bool {
 
 // Revivable returns the units to start, by a new reading. There are none if another deploy has come since the probe.
 func (r System) Revivable(now host.Host) []string {
-	if now.Running != r.plan.Host.Running || (now.Hold != nil && !r.plan.Holds && !r.plan.TakesOver()) {
+	if now.Running != r.plan.Host.Running || (now.Hold != nil && !r.plan.Holds && !r.plan.Lock.TakesOver) {
 		return nil
 	}
 	return verdict.Revivable(*r.plan.WatchToRevive(), now, r.blame())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/lock"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -41,7 +42,7 @@ type world struct {
 	t       *testing.T
 	options job.Options
 	node    nodemap.Node
-	tenure  job.Tenure
+	tenure  lock.Tenure
 	// now is the host as the next reading finds it.
 	now host.Host
 	// activation is the one under way. Its run also serves for the boot entry and for a rollback.

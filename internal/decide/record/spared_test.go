@@ -35,7 +35,7 @@ func TestWhatOurRestartsSpare(t *testing.T) {
 	deploys := func(stale move) move { return all(probe, in(job.Copy), activate(stale)) }
 	brings := func(u upgrade.Upgrade) move {
 		return all(probe, func(w *world) {
-			w.add(record.Compared{Moves: w.r.Plan().UpgradeMoves(), Brought: []upgrade.Upgrade{u}})
+			w.add(record.Compared{Moves: w.r.Plan().Upgrades.Moves, Brought: []upgrade.Upgrade{u}})
 		})
 	}
 	minor, major := upgrade.Upgrade{Before: "1.0", After: "1.1"}, upgrade.Upgrade{Before: "1", After: "2", Major: true}

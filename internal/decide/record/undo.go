@@ -110,7 +110,7 @@ type StepsLeft struct{}
 func (StepsLeft) assess(r *Record) (f finding) {
 	p, open := r.plan, r.Steps().Unfinished()
 	switch {
-	case len(open) == 0, p.BesideAnother() && !r.Steps().acted(): // they are those of a deploy that goes on
+	case len(open) == 0, p.Lock.BesideAnother && !r.Steps().acted(): // they are those of a deploy that goes on
 		return f
 	case r.Steps().complete():
 		f.note("these steps ran, but count as unfinished until a deploy finds the host working after them: " + quoted(open))

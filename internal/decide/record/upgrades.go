@@ -5,15 +5,16 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // Compared has the upgrades of a deploy.
-type Compared job.Comparison
+type Compared upgrades.Comparison
 
-func (e Compared) update(k *job.Known)  { k.Comparison = job.Comparison(e) }
+func (e Compared) update(k *job.Known)  { k.Comparison = upgrades.Comparison(e) }
 func (Compared) assess(*Record) finding { return finding{} }
 
 // Unstarted are the upgraded services that have run no command since the activation began, by the host's word just before or after a rollback.
@@ -35,7 +36,7 @@ func (r Outcome) UpgradedServices() (id string, services []string) {
 func (r *Record) MayHaveMigrated() string {
 	upgrades := r.plan.Comparison.UpgradesWithout(lastOrZero[Unstarted](r))
 	switch c := r.plan.Comparison; {
-	case !r.plan.KnowsUpgrades():
+	case r.plan.Upgrades.NeedsComparison:
 		return "the systems were not checked for upgrades"
 	case len(upgrades) > 0 && !r.downgradeHasFailed():
 		return "an upgrade may have migrated data: " + upgrade.List(upgrades)
@@ -52,7 +53,7 @@ func (r Outcome) DependsOnUpgrade() bool { return r.wayBack(true).Stays() && !r.
 
 // downgradeHasFailed reports whether an older version has failed, probably because it refuses the newer data.
 func (r *Record) downgradeHasFailed() bool {
-	return r.End() != nil && r.plan.OnlyDowngrades() && slices.ContainsFunc(r.plan.Comparison.Upgrades, func(u upgrade.Upgrade) bool {
+	return r.End() != nil && r.plan.Upgrades.OnlyDowngrades() && slices.ContainsFunc(r.plan.Comparison.Upgrades, func(u upgrade.Upgrade) bool {
 		unit := u.Service + ".service"
 		return slices.Contains(r.Last().FailedUnits, unit) && slices.Contains(r.Outcome().BrokenUnits(), unit)
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -16,8 +17,8 @@ import (
 // compared probes the host and compares the systems, of which these have a newer shop than the others.
 func compared(newer ...string) move {
 	return all(probe, func(w *world) {
-		e := record.Compared{Moves: w.r.Plan().UpgradeMoves()}
-		if slices.ContainsFunc(e.Moves, func(m job.Move) bool { return slices.Contains(newer, m.From) != slices.Contains(newer, m.To) }) {
+		e := record.Compared{Moves: w.r.Plan().Upgrades.Moves}
+		if slices.ContainsFunc(e.Moves, func(m upgrades.Move) bool { return slices.Contains(newer, m.From) != slices.Contains(newer, m.To) }) {
 			e.Upgrades = []upgrade.Upgrade{{Service: "shop", Program: "shop", Before: "1", After: "2"}}
 		}
 		w.add(e)
@@ -36,7 +37,7 @@ func TestRollbackUnlessUpgraded(t *testing.T) {
 	staged := func(w *world) { w.now.LinkOrder.Staged = true }
 	careful := health
 	careful.UnlessUpgraded = true
-	timedOut := func(w *world) { w.add(record.Compared{Moves: w.r.Plan().UpgradeMoves(), Failure: "no answer"}) }
+	timedOut := func(w *world) { w.add(record.Compared{Moves: w.r.Plan().Upgrades.Moves, Failure: "no answer"}) }
 	situations{
 		"a typo":                              {compared(), activate(appFails), rollsBack(oldSystem)},
 		"an upgrade":                          {compared(newSystem), stays, says("shop 1 → 2"), advises(true)},
@@ -64,7 +65,7 @@ func TestProgramsThatHaveNotRun(t *testing.T) {
 	// Several services get the new shop, and the list of upgrades names only the first.
 	upgrades := func(services ...string) move {
 		return all(probe, func(w *world) {
-			e := record.Compared{Moves: w.r.Plan().UpgradeMoves()}
+			e := record.Compared{Moves: w.r.Plan().Upgrades.Moves}
 			for _, service := range services {
 				c := upgrade.Candidate{Upgrade: shop, KeepsData: true}
 				c.Service = service
@@ -145,11 +146,11 @@ func TestBootEntryOfAFailedUpgrade(t *testing.T) {
 }
 
 func TestReturnsToAnEarlierSystem(t *testing.T) {
-	back := []job.Move{{From: newSystem, To: oldSystem}}
+	back := []upgrades.Move{{From: newSystem, To: oldSystem}}
 	returns := afterwards("returns to the old system", func(r *record.Record) string {
 		all := r.Outcome().Returns()
 		var found []string
-		for name, moves := range map[string][]job.Move{"made": all.Made, "reboot": all.ByReboot, "rollback": all.ByRollback} {
+		for name, moves := range map[string][]upgrades.Move{"made": all.Made, "reboot": all.ByReboot, "rollback": all.ByRollback} {
 			if slices.Equal(moves, back) {
 				found = append(found, name)
 			}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -51,7 +52,7 @@ func TestAvailability(t *testing.T) {
 	noSystem := func(_ *Vitals, h *host.Host) { h.NoSystem = true }
 	no, silence := &steps.Answer{}, &steps.Answer{Err: errors.New("timed out"), Ran: true}
 	unbegun, noProgram := steps.Seen{Check: &steps.Answer{Err: errors.New("it didn't begin")}}, steps.Seen{Check: &steps.Answer{Err: errors.New("not found"), LacksProgram: true}}
-	apiFails, withAPI := answer("api", steps.Seen{Check: no}), &host.Stamp{Checks: job.CheckDigests(node.After[2])}
+	apiFails, withAPI := answer("api", steps.Seen{Check: no}), &host.Stamp{Checks: colleagues.CheckDigests(node.After[2])}
 	for _, tt := range []struct {
 		name   string
 		change change
@@ -92,7 +93,7 @@ func TestAvailability(t *testing.T) {
 		{"its condition isn't met", answer("api", steps.Seen{Guard: no}), rollout.Available},
 		{"the check of an action", answer("enable", steps.Seen{Check: no}), rollout.Available},
 		{"a check that passes only once", answer("once", steps.Seen{Check: no}), rollout.Available},
-		{"a check that was deployed", recorded(job.CheckDigests(node.After[2])...), rollout.Down},
+		{"a check that was deployed", recorded(colleagues.CheckDigests(node.After[2])...), rollout.Down},
 		{"a new check", recorded(1), rollout.Doubtful},
 		{"another deploy", lockedBy("theirs"), rollout.Busy},
 		{"our own lock", lockedBy("ours"), rollout.Available},

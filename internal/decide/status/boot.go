@@ -5,16 +5,16 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
 // This file has what the next boot and a rollback would do to a host.
 
 // UntriedBoot is the move to the default system, if that has not booted yet and so should be searched for dangers.
-func (r Readings) UntriedBoot() (move job.Move, due bool) {
+func (r Readings) UntriedBoot() (move upgrades.Move, due bool) {
 	h := r.Plan.Host
-	move = job.Move{From: h.Booted, To: h.NextBoot(), OnlyBoots: true}
+	move = upgrades.Move{From: h.Booted, To: h.NextBoot(), OnlyBoots: true}
 	isUntried := move.From != "" && move.To != "" && move.From != move.To && h.BaseOf(move.From) != move.To
 	return move, isUntried && r.compared().Condition != report.Deploying
 }
@@ -41,18 +41,18 @@ func (r Readings) mayNotBoot() bool {
 
 // Returns are the moves to an earlier system that should be searched for downgrades: those of a reboot, of the rollback for
 // a broken host, and of the last rollback.
-func (r Readings) Returns() job.Returns {
+func (r Readings) Returns() upgrades.Returns {
 	h, a := r.Plan.Host, r.Plan.Assessment
 	condition := r.compared().Condition
 	if condition == report.Deploying {
-		return job.Returns{}
+		return upgrades.Returns{}
 	}
-	returns := job.ReturnsOf(h, a)
+	returns := upgrades.ReturnsOf(a, h.BaseOf(a.Runs))
 	if condition != report.Broken {
 		returns.ByRollback = nil
 	}
 	if len(a.Downgraded) == 0 && h.Unproven != nil && h.Running == h.Unproven.Before { // the deployer was gone when the timer rolled back
-		returns.Made = job.MovesTo(h.Running, h.Unproven.Systems...)
+		returns.Made = upgrades.MovesTo(h.Running, h.Unproven.Systems...)
 	}
 	return returns
 }
@@ -68,11 +68,11 @@ func (r Readings) downgradesByReboot() []upgrade.Upgrade {
 
 func (r Readings) findDowngrades(s *report.Status) {
 	found := r.Downgrades
-	s.Notes = append(s.Notes, job.Downgraded(r.Plan.Assessment)...)
+	s.Notes = append(s.Notes, upgrades.Downgraded(r.Plan.Assessment)...)
 	if len(found.Made) > 0 {
-		s.Notes = append(s.Notes, "the rollback of the last deploy has "+upgrade.Downgrading("d", found.Made)+job.DataStays)
+		s.Notes = append(s.Notes, "the rollback of the last deploy has "+upgrade.Downgrading("d", found.Made)+upgrades.DataStays)
 	}
-	s.Notes = append(s.Notes, job.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines().Whole()...)
+	s.Notes = append(s.Notes, upgrades.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines().Whole()...)
 	if byReboot := r.downgradesByReboot(); len(byReboot) > 0 {
 		s.Find(report.Fine, "a reboot would "+upgrade.Downgrading("", byReboot))
 	}

@@ -3,7 +3,7 @@ package status
 import (
 	"slices"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -63,13 +63,13 @@ func (r Readings) isUndeployed(item drift.Item) bool {
 // lacksCheck reports whether the host's deploy records show that they were made without a step's check.
 func lacksCheck(h host.Host, step nodemap.Step) bool {
 	deployed, isKnown := deployedChecks(h)
-	return isKnown && !slices.ContainsFunc(job.CheckDigests(step), func(digest uint32) bool { return slices.Contains(deployed, digest) })
+	return isKnown && !slices.ContainsFunc(colleagues.CheckDigests(step), func(digest uint32) bool { return slices.Contains(deployed, digest) })
 }
 
 // hasExactCheck reports whether the host's deploy records have a step's check as it is written now.
 func hasExactCheck(h host.Host, step nodemap.Step) bool {
 	deployed, _ := deployedChecks(h)
-	return !slices.ContainsFunc(job.CheckDigests(step), func(digest uint32) bool { return !slices.Contains(deployed, digest) })
+	return !slices.ContainsFunc(colleagues.CheckDigests(step), func(digest uint32) bool { return !slices.Contains(deployed, digest) })
 }
 
 // deployedChecks returns the digests in the host's deploy records. They are known if the record of its system names its checks or,

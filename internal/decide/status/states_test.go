@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -70,10 +70,10 @@ func TestChecksThatAreNotDeployedYet(t *testing.T) {
 	judgeAll(t, []situation{
 		{"it comes with the new system", all(runsOld, failing, none), report.Outdated, []string{"check not deployed yet: healthy", plan}},
 		{"beside a failed unit", all(runsOld, failing, none, fails(app)), report.Broken, []string{"^broken: failed: app", "systemctl start app", "!check fails: healthy"}},
-		{"the host was deployed with it", all(runsOld, failing, recorded(job.CheckDigests(step))), report.Broken, nil},
-		{"under another name", all(runsOld, failing, recorded(job.CheckDigests(renamed))), report.Broken, nil},
-		{"with another port", all(runsOld, failing, recorded(job.CheckDigests(edited))), report.Broken, nil},
-		{"with a profile", all(runsOld, failing, none, home(host.Profile{Deployed: &host.Stamp{Checks: job.CheckDigests(step)}})), report.Broken, nil},
+		{"the host was deployed with it", all(runsOld, failing, recorded(colleagues.CheckDigests(step))), report.Broken, nil},
+		{"under another name", all(runsOld, failing, recorded(colleagues.CheckDigests(renamed))), report.Broken, nil},
+		{"with another port", all(runsOld, failing, recorded(colleagues.CheckDigests(edited))), report.Broken, nil},
+		{"with a profile", all(runsOld, failing, none, home(host.Profile{Deployed: &host.Stamp{Checks: colleagues.CheckDigests(step)}})), report.Broken, nil},
 		{"an earlier release has deployed", all(runsOld, failing, recorded(nil)), report.Broken, nil},
 		{"another tool has", all(runsOld, failing), report.Broken, nil},
 		{"the flake has nothing else for the host", all(failing, none), report.Broken, nil},

@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/moved"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -54,7 +55,7 @@ type Readings struct {
 	// Boot answers [Readings.UntriedBoot].
 	Boot record.Inspection
 	// Downgrades answers [Readings.Returns].
-	Downgrades job.Downgrades
+	Downgrades upgrades.Downgrades
 	// Moves answers [Readings.SystemsToSurvey].
 	Moves moved.Survey
 }

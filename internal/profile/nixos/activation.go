@@ -36,7 +36,7 @@ func (s *System) activate(ctx context.Context, from host.Host, id string) {
 	if s.KeepsUpgrade && r.Old == from.Running {
 		r.Keeps = new(s.lateEntry())
 	}
-	if other := from.ActiveRun(host.Activating, r.Toplevel); other != nil && !p.StopsSwitch() {
+	if other := from.ActiveRun(host.Activating, r.Toplevel); other != nil && !p.Lock.StopsSwitch {
 		// Somebody else's deploy of the same system: its result is as good as ours.
 		r.ID, r.Attach, r.Confirm = other.ID, true, 0
 		if !s.settleSteps(ctx) {

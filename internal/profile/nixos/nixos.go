@@ -161,7 +161,7 @@ func (s *System) run(action activate.Action, on host.Host) activate.Run {
 	p := s.Record.Plan()
 	r := activate.Run{
 		ID: s.ID, Action: action, Toplevel: p.ToRun(), Base: p.ToBoot(), BootID: on.BootID, Running: on.Running,
-		Stamp: p.SystemStamp(time.Now()), Rollback: p.Rollback != nil, InstallBootloader: p.InstallBootloader, NoCheck: p.NoCheck,
+		Stamp: p.Colleagues.SystemRecord(time.Now()), Rollback: p.Rollback != nil, InstallBootloader: p.InstallBootloader, NoCheck: p.NoCheck,
 		Attempts: p.Limits.LockAttempts, Interval: p.Limits.LockInterval, Silence: p.Limits.Silence, Window: p.Limits.Reconnect,
 		Settles: s.Guard.ID(), Lock: p.HoldID(s.ID),
 	}

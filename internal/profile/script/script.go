@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -82,7 +83,7 @@ func (s Profiles) ask(ctx context.Context, p nodemap.Profile, verb string, vars 
 func (s Profiles) Activate(ctx context.Context) {
 	p, phase := s.Record.Plan(), s.Record.Phase()
 	e := record.ProfileTaken{Target: p.Target(phase.Profile)}
-	vars := shell.Vars{"stamp": p.Stamp(time.Now()), "open": p.HasSteps() && len(p.Node.After) > 0}
+	vars := shell.Vars{"stamp": p.Colleagues.Record(time.Now()), "open": p.HasSteps() && len(p.Node.After) > 0}
 	guarded := s.bringGuarded(ctx, &e, vars)
 	succeeded, login := s.Record.Add(e), guarded.Failure
 	if e.After == nil {
@@ -200,7 +201,7 @@ func (s Profiles) AddToHistory(ctx context.Context, p nodemap.Profile, c host.Ch
 }
 
 // MatchScript adds a match to one of a profile's deploy records.
-func (s Profiles) MatchScript(u job.RecordUpdate) string {
+func (s Profiles) MatchScript(u colleagues.Update) string {
 	p := s.Record.Plan()
 	vars := shell.Vars{"link": p.Host.ProfileNamed(u.Profile).Link, "record": u.Kind, "stamp": u.Line}
 	return askFunction() + s.call(p.Target(u.Profile).Profile, "match", vars)

@@ -1,11 +1,10 @@
-package job
+package upgrades
 
 import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
-	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -23,10 +22,10 @@ func MovesTo(to string, from ...string) (all []Move) {
 	return all
 }
 
-// ReturnsOf has the moves that a reboot and the offered rollback would make.
-func ReturnsOf(h host.Host, a verdict.Assessment) Returns {
+// ReturnsOf has the moves that a reboot and the offered rollback would make. runningBase is the base system of a.Runs.
+func ReturnsOf(a verdict.Assessment, runningBase string) Returns {
 	returns := Returns{ByRollback: MovesTo(a.Rollback.System, a.Runs)}
-	if a.Boots != h.BaseOf(a.Runs) {
+	if a.Boots != runningBase {
 		returns.ByReboot = MovesTo(a.Boots, a.Runs)
 	}
 	return returns

@@ -1,4 +1,4 @@
-package job
+package colleagues
 
 import (
 	"encoding/json"
@@ -25,28 +25,28 @@ func CheckDigests(step nodemap.Step) (all []uint32) {
 }
 
 // checkDigests are those of all checks of the node; nil if the record can't name them all.
-func (p *Plan) checkDigests() []uint32 {
+func (s *Source) checkDigests() []uint32 {
 	all := []uint32{}
-	for _, step := range slices.Concat(p.Node.Before, p.Node.After) {
+	for _, step := range s.Steps {
 		if step.Check != nil {
 			all = append(all, CheckDigests(step)...)
 		}
 	}
-	if len(p.Node.LeftOut) > 0 || len(all) > mostDigests {
+	if s.LacksSteps || len(all) > mostDigests {
 		return nil
 	}
 	return all
 }
 
-// addedChecks is the line for a record that lacks some of the node's checks; empty for any other.
-func (p *Plan) addedChecks(record *host.Stamp) string {
+// addedChecks are those of the node that a record lacks, unless that names no checks at all.
+func (s *Source) addedChecks(record *host.Stamp) []uint32 {
 	if record == nil || record.Checks == nil {
-		return ""
+		return nil
 	}
-	added := slices.DeleteFunc(p.checkDigests(), func(digest uint32) bool { return slices.Contains(record.Checks, digest) })
-	if len(added) == 0 {
-		return ""
-	}
-	line, _ := json.Marshal(map[string][]uint32{"checks": added})
+	return slices.DeleteFunc(s.checkDigests(), func(digest uint32) bool { return slices.Contains(record.Checks, digest) })
+}
+
+func checksLine(digests []uint32) string {
+	line, _ := json.Marshal(map[string][]uint32{"checks": digests}) // numbers always can be encoded
 	return string(line)
 }
