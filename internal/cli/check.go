@@ -78,8 +78,8 @@ func undeployable(nodes []nodemap.Node, noSteps bool) error {
 	var problems []error
 	for _, n := range nodes {
 		why := n.Refusal(true)
-		if why == "" && !noSteps {
-			why = n.PutAmongSecrets()
+		if err := n.PutAmongSecrets(); err != nil && why == "" && !noSteps {
+			why = err.Error()
 		}
 		if why == "" && !n.Toplevel.IsZero() {
 			why = closure.PlainlyNoSystem(n.Toplevel)

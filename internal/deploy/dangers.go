@@ -33,7 +33,7 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 	if !job.Recheck.Precedes(next) || next == job.Done || w.Record.Written() == job.System {
 		return
 	}
-	if plan := w.Record.Plan(); plan.Upgrades.Matter && (plan.Upgrades.NeedsComparison || plan.Comparison.Failure != "") {
+	if plan := w.Record.Plan(); plan.Upgrades.Matter && (plan.Upgrades.NeedsComparison || plan.Comparison.Failure != nil) {
 		w.Record.Add(w.compareServices(ctx, plan, thoroughly(true)))
 	}
 	deadline := time.Now().Add(rollbackDangerLimit)

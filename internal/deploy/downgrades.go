@@ -31,7 +31,7 @@ func (w *Worker) downgradesOf(ctx context.Context, returns upgrades.Returns, ask
 		}
 		return found
 	case asksHost || len(returns.Made) > 0:
-		return upgrades.Downgrades{Failure: err.Error()}
+		return upgrades.Downgrades{Failure: err}
 	}
 	return upgrades.Downgrades{}
 }

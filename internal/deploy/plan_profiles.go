@@ -20,7 +20,7 @@ func (w Planner) planProfiles(ctx context.Context, p *report.Planned) {
 		if w.Record.End() != nil || !plan.ActivatesProfiles() {
 			return
 		}
-		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference}
+		one := report.PlannedProfile{Name: t.Name, Kind: string(t.Kind), User: t.User, Wanted: t.Wanted, Generation: t.Chosen, Why: t.Difference.String()}
 		err := w.compareProfile(ctx, &one, &p.Warnings, plan.Host.ProfileNamed(t.Name).Package)
 		if err != nil && !errors.Is(err, closure.ErrNotBuilt) && !w.lost(ctx, err) {
 			p.Warnings = append(p.Warnings, message.Of("could not find out what would change in the profile "+t.Name+": ", err))

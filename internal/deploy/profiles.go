@@ -63,8 +63,8 @@ func profileGenerations(want nodemap.Profile, has host.Profile) (p report.Profil
 		})
 	}
 	notes = tellHistory(&p, verdict.ProfileHistory(has))
-	if why := verdict.ProfileDifference(want.Kind, has.Package, has); why != "" && (has.Unread != "" || has.Package != "") {
-		notes = append(notes, "the profile "+want.Name+" "+why)
+	if why := verdict.CompareProfile(want.Kind, has.Package, has); why.Exists() && (has.Unread != "" || has.Package != "") {
+		notes = append(notes, "the profile "+want.Name+" "+why.String())
 	}
 	return p, notes
 }

@@ -36,7 +36,7 @@ func (w *Worker) announceUpgrades(ctx context.Context, left time.Duration) {
 	// A healthy deploy makes no round trip for this, because the search for dangers has read its systems.
 	how := reading{limit: max(left, 2*time.Second), asksHost: plan.Rollback != nil || plan.Upgrades.FollowsFailure, copied: true}
 	if w.tools.Nodes != nil && plan.Upgrades.NeedsComparison {
-		if found := w.compareServices(ctx, plan, how); found.Moves != nil && (how.asksHost || found.Failure == "") {
+		if found := w.compareServices(ctx, plan, how); found.Moves != nil && (how.asksHost || found.Failure == nil) {
 			w.Record.Add(found)
 		}
 	}
@@ -66,7 +66,7 @@ func (w *Worker) compareServices(ctx context.Context, plan *job.Plan, how readin
 	moves := plan.Upgrades.Moves
 	services, err := w.readServices(ctx, plan.Upgrades.SystemsToCompare(), moves, how)
 	if err != nil {
-		return record.Compared{Moves: moves, Failure: err.Error()}
+		return record.Compared{Moves: moves, Failure: err}
 	}
 	return record.Compared(plan.Upgrades.Compare(services))
 }

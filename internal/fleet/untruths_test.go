@@ -166,7 +166,7 @@ func (s *site) statusAgrees(f *Fleet, nodes []nodemap.Node, results []report.Res
 			continue
 		}
 		for _, p := range r.Profiles {
-			why := verdict.ProfileDifference(nodemap.ProfileKind(p.Kind), p.Wanted, status.ProfileNamed(p.Name))
+			why := verdict.CompareProfile(nodemap.ProfileKind(p.Kind), p.Wanted, status.ProfileNamed(p.Name)).String()
 			if why != "" && p.Verdict == verdict.Switched {
 				s.t.Errorf("untrue: %s.%s has switched, and its status says that it %s", r.Node, p.Name, why)
 			}

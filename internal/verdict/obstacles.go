@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"errors"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
 
@@ -48,25 +50,25 @@ func Refusal(running, wanted Compatibility, noCheck bool) string {
 	return "critical components change (" + strings.Join(changes, ", ") + "), which needs a reboot"
 }
 
-// Obstacle says why no system can be deployed to the host; empty when one can.
-func Obstacle(h host.Host) string {
+// Obstacle says why no system can be deployed to the host; nil when one can.
+func Obstacle(h host.Host) error {
 	tools := []string{"nix-store", "nix-env", "systemd-run"}
 	switch {
 	case h.NoSystem:
 		tools = tools[:2]
 	case !h.NixOS:
-		return "the host does not run NixOS: it has no /etc/NIXOS, and its os-release names another system"
+		return errors.New("the host does not run NixOS: it has no /etc/NIXOS, and its os-release names another system")
 	case h.UID != 0:
-		return fmt.Sprintf("the login user has uid %d; switching a system needs root, so pass --sudo", h.UID)
+		return fmt.Errorf("the login user has uid %d; switching a system needs root, so pass --sudo", h.UID)
 	case h.UnitsUnread != "":
-		return "systemd could not list the host's failed units: " + h.UnitsUnread
+		return errors.New("systemd could not list the host's failed units: " + h.UnitsUnread)
 	case !h.Systemd:
-		return "this host does not run systemd (/run/systemd/system is missing)"
+		return errors.New("this host does not run systemd (/run/systemd/system is missing)")
 	}
 	for _, tool := range tools {
 		if h.Tools[tool] == "" {
-			return tool + " was not found on the host, neither in the system profile nor on the PATH"
+			return errors.New(tool + " was not found on the host, neither in the system profile nor on the PATH")
 		}
 	}
-	return ""
+	return nil
 }

@@ -5,34 +5,90 @@ import (
 	"fmt"
 	"strings"
 
+	"errors"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// ProfileDifference says how a profile differs from one that has activated the wanted package; empty if it doesn't.
-// The words follow "the profile NAME".
-func ProfileDifference(kind nodemap.ProfileKind, wanted string, p host.Profile) string {
+// ProfileDifference is how a profile differs from one that has activated a package. With the zero value, it doesn't.
+type ProfileDifference struct {
+	kind    profileDifference
+	profile *host.Profile
+}
+
+type profileDifference int
+
+const (
+	profileUnread profileDifference = iota + 1
+	profileMissing
+	profileOutdated
+	profileBusy
+	profileFailed
+	profileBroken
+	profileUnproven
+	profileHasOtherScript
+	profileInactive
+	profileForced
+)
+
+// ForcedProfile is the difference of a profile that is activated again although it has none.
+func ForcedProfile() ProfileDifference { return ProfileDifference{kind: profileForced} }
+
+// CompareProfile compares a profile with one that has activated this package.
+func CompareProfile(kind nodemap.ProfileKind, pkg string, p host.Profile) ProfileDifference {
+	differs := func(how profileDifference) ProfileDifference { return ProfileDifference{how, &p} }
 	switch {
 	case p.Unread != "":
-		return "can't be read: " + p.Unread
+		return differs(profileUnread)
 	case p.Package == "":
-		return "is not installed"
-	case !p.Has(wanted):
-		return fmt.Sprintf("is outdated (generation %d)", p.Generation)
+		return differs(profileMissing)
+	case !p.Has(pkg):
+		return differs(profileOutdated)
 	case p.Run.Busy():
-		return "is being activated"
+		return differs(profileBusy)
 	case p.Unproven() && p.Run.State == "ended" && p.Run.Status != "0":
-		return "may be partly activated, because its last activation failed"
+		return differs(profileFailed)
 	case p.Unproven() && len(p.Run.Broken) > 0:
-		return named("has services that failed in its last deploy: ", p.Run.Broken)
+		return differs(profileBroken)
 	case p.Unproven():
-		return "was last activated by a deploy that failed or did not finish"
+		return differs(profileUnproven)
 	case p.OtherScript:
-		return "has a new activation script"
+		return differs(profileHasOtherScript)
 	case !runsItsLink(kind, p):
+		return differs(profileInactive)
+	}
+	return ProfileDifference{}
+}
+
+// Exists reports whether the profile differs.
+func (d ProfileDifference) Exists() bool { return d.kind != 0 }
+
+// String continues "the profile NAME"; it is empty without a difference.
+func (d ProfileDifference) String() string {
+	switch d.kind {
+	case profileUnread:
+		return "can't be read: " + d.profile.Unread
+	case profileMissing:
+		return "is not installed"
+	case profileOutdated:
+		return fmt.Sprintf("is outdated (generation %d)", d.profile.Generation)
+	case profileBusy:
+		return "is being activated"
+	case profileFailed:
+		return "may be partly activated, because its last activation failed"
+	case profileBroken:
+		return named("has services that failed in its last deploy: ", d.profile.Run.Broken)
+	case profileUnproven:
+		return "was last activated by a deploy that failed or did not finish"
+	case profileHasOtherScript:
+		return "has a new activation script"
+	case profileInactive:
 		return "points to a generation that is not the active one"
+	case profileForced:
+		return "is activated again for --force"
 	}
 	return ""
 }
@@ -42,18 +98,18 @@ func runsItsLink(kind nodemap.ProfileKind, p host.Profile) bool {
 	return kind == nodemap.ProfileCustom || p.RunsItsLink()
 }
 
-// ProfileObstacle says why the host can't have this profile; empty if it can, as far as we know. It compares no platforms, because a
+// ProfileObstacle says why the host can't have this profile; nil if it can, as far as we know. It compares no platforms, because a
 // derivation names that of its builder.
-func ProfileObstacle(want nodemap.Profile, h host.Host) string {
+func ProfileObstacle(want nodemap.Profile, h host.Host) error {
 	switch p := h.ProfileNamed(want.Name); {
 	case want.Kind == nodemap.ProfileDarwin && !h.Darwin:
-		return "is a nix-darwin system, but the host is not a Mac"
+		return errors.New("is a nix-darwin system, but the host is not a Mac")
 	case h.NixOS && p.Link == "/nix/var/nix/profiles/system":
-		return "would replace the host's NixOS system; give it a different name or link"
+		return errors.New("would replace the host's NixOS system; give it a different name or link")
 	case p.Unread != "" && h.NoSystem && h.UID != 0:
-		return "can't be read: " + p.Unread
+		return errors.New("can't be read: " + p.Unread)
 	}
-	return ""
+	return nil
 }
 
 // ProfileActivation judges a run by the reading after its end. log has the last lines of the activation.

@@ -30,7 +30,7 @@ func TestProfileActivation(t *testing.T) {
 							if d.Verdict.Good() != good || (d.Verdict == WentBack) != returned || !good && !strings.Contains(d.Reason.Whole(), "last words") {
 								t.Errorf("%s, %+v, %+v: %+v", kind, after, *after.Run, d)
 							}
-							if again := ProfileDifference(kind, wanted, after) != ""; again == good {
+							if again := CompareProfile(kind, wanted, after).Exists(); again == good {
 								t.Errorf("%s, %+v, %+v: is activated again: %v", kind, after, *after.Run, again)
 							}
 						}
@@ -61,7 +61,7 @@ func TestWhatBecomesOfAFailedProfile(t *testing.T) {
 
 func TestNixDarwinNeedsAMac(t *testing.T) {
 	for _, isMac := range []bool{true, false} {
-		if got := ProfileObstacle(nodemap.Profile{Kind: nodemap.ProfileDarwin}, host.Host{Darwin: isMac}); (got == "") != isMac {
+		if got := ProfileObstacle(nodemap.Profile{Kind: nodemap.ProfileDarwin}, host.Host{Darwin: isMac}); (got == nil) != isMac {
 			t.Errorf("on a Mac: %t, got %q", isMac, got)
 		}
 	}

@@ -60,7 +60,7 @@ func onOld() host.Host {
 }
 
 func TestHostsThatCantBeDeployed(t *testing.T) {
-	check(t, onOld, Obstacle, []situation[host.Host]{
+	check(t, onOld, func(h host.Host) string { return textOf(Obstacle(h)) }, []situation[host.Host]{
 		{"NixOS", nil, ""},
 		{"Debian", func(h *host.Host) { h.NixOS = false }, "does not run NixOS"},
 		{"an ordinary user", func(h *host.Host) { h.UID = 1000 }, "--sudo"},
@@ -186,7 +186,7 @@ func TestStatesOfAHomeProfile(t *testing.T) {
 	active := func() host.Profile {
 		return host.Profile{Name: "home", Generation: 2, Package: "new", Running: "new", Starts: "new", Run: &host.ProfileRun{State: "ended", Status: "0", Package: "new", Generation: 2}}
 	}
-	check(t, active, func(p host.Profile) string { return ProfileDifference(nodemap.ProfileHome, "new", p) }, []situation[host.Profile]{
+	check(t, active, func(p host.Profile) string { return CompareProfile(nodemap.ProfileHome, "new", p).String() }, []situation[host.Profile]{
 		{"up to date", nil, ""},
 		{"no such user", func(p *host.Profile) { p.Unread = "no user" }, "no user"},
 		{"a new user", func(p *host.Profile) { p.Package = "" }, "not installed"},
@@ -201,7 +201,7 @@ func TestStatesOfAHomeProfile(t *testing.T) {
 	})
 	linkedAsSystem, unread := []host.Profile{{Name: "home", Link: "/nix/var/nix/profiles/system"}}, []host.Profile{{Name: "home", Unread: "no user"}}
 	obstacle := func(h host.Host) string {
-		return ProfileObstacle(nodemap.Profile{Name: "home", Kind: nodemap.ProfileHome}, h)
+		return textOf(ProfileObstacle(nodemap.Profile{Name: "home", Kind: nodemap.ProfileHome}, h))
 	}
 	check(t, onOld, obstacle, []situation[host.Host]{
 		{"it has the system's link", func(h *host.Host) { h.Profiles = linkedAsSystem }, "would replace"},
@@ -211,4 +211,11 @@ func TestStatesOfAHomeProfile(t *testing.T) {
 		{"nothing can create its user", func(h *host.Host) { h.Profiles, h.NoSystem, h.UID = unread, true, 1000 }, "no user"},
 		{"a user's own home", func(h *host.Host) { h.Profiles, h.NoSystem, h.UID = []host.Profile{active()}, true, 1000 }, ""},
 	})
+}
+
+func textOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
 }

@@ -27,8 +27,10 @@ type Variant struct {
 	Name string
 	// System is the toplevel. While that is unknown it is the link to it, which equals no running system.
 	System string
-	// Note says what the operator may not expect, and Refusal why there is no such variant. Each may be empty.
-	Note, Refusal string
+	// Note says what the operator may not expect, if anything.
+	Note string
+	// Missing is why there is no such variant; nil if there is.
+	Missing error
 }
 
 // Choose decides what a host should run. No host keeps a specialisation unasked, or leaves one, without a note.
@@ -50,11 +52,11 @@ func Choose(w Wish, h host.Host) Variant {
 	}
 	switch {
 	case missing && w.Asked != nil:
-		v.Refusal = fmt.Sprintf("the system has no specialisation %q%s", name, offer(name, w.Offered))
+		v.Missing = fmt.Errorf("the system has no specialisation %q%s", name, offer(name, w.Offered))
 	case missing && w.Rollback:
 		v.Note = fmt.Sprintf("that generation has no specialisation %q, so the host gets its base system", name)
 	case missing:
-		v.Refusal = fmt.Sprintf("the host's specialisation %q is not in the new system%s\nchoose with --specialisation NAME or --no-specialisation", name, offer(name, w.Offered))
+		v.Missing = fmt.Errorf("the host's specialisation %q is not in the new system%s\nchoose with --specialisation NAME or --no-specialisation", name, offer(name, w.Offered))
 	case h.Specialisation != "" && h.Specialisation != name && h.Running != v.System:
 		v.Note = fmt.Sprintf("the host ran the specialisation %q, which is no longer wanted", h.Specialisation)
 	case w.Asked == nil && name != "":

@@ -36,7 +36,7 @@ func TestChoose(t *testing.T) {
 			t.Fatal(err)
 		}
 		tt.wish.Base = "/new"
-		if got := Choose(tt.wish, h); tt.refusal == "" && got.System != tt.system || !says(got.Note, tt.note) || !says(got.Refusal, tt.refusal) {
+		if got := Choose(tt.wish, h); tt.refusal == "" && got.System != tt.system || !says(got.Note, tt.note) || !says(textOf(got.Missing), tt.refusal) {
 			t.Errorf("%s: %+v", tt.name, got)
 		}
 	}

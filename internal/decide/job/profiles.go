@@ -22,9 +22,8 @@ type Target struct {
 	Wanted string
 	Chosen int
 	// Restored says that the rollback has found the profile's last deploy undone already.
-	Restored bool
-	// Difference is that of [verdict.ProfileDifference].
-	Difference string
+	Restored   bool
+	Difference verdict.ProfileDifference
 }
 
 // withoutSystem drops what only a NixOS system has, so that no rule needs to ask.
@@ -64,9 +63,9 @@ func (p *Plan) targets() []Target {
 			t.Wanted, t.Chosen = target.To.System, target.To.Generation
 			t.Restored = target.To.Rule == verdict.Restored
 		}
-		t.Difference = verdict.ProfileDifference(t.Kind, t.Wanted, has)
-		if t.Difference == "" && p.forcesActivation() {
-			t.Difference = "is activated again for --force"
+		t.Difference = verdict.CompareProfile(t.Kind, t.Wanted, has)
+		if !t.Difference.Exists() && p.forcesActivation() {
+			t.Difference = verdict.ForcedProfile()
 		}
 		all = append(all, t)
 	}
@@ -83,7 +82,7 @@ func (p *Plan) Target(name string) Target {
 
 // DueProfiles are the targets that are not as wanted.
 func (p *Plan) DueProfiles() []Target {
-	return slices.DeleteFunc(slices.Clone(p.Targets), func(t Target) bool { return t.Difference == "" })
+	return slices.DeleteFunc(slices.Clone(p.Targets), func(t Target) bool { return !t.Difference.Exists() })
 }
 
 // changesProfiles reports whether a profile gets another package than it has.
@@ -115,8 +114,8 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 		return ends(verdict.WrongHost, "the host is a Mac that deploy-ssh has never deployed as this node, so it may be the wrong machine")
 	}
 	for _, t := range p.Targets {
-		if why := verdict.ProfileObstacle(t.Profile, p.Host); why != "" {
-			return refuses(message.EndingIn("the profile "+t.Name+" "+why, p.Host.ProfileNamed(t.Name).Unread), cause.UnfitProfile)
+		if err := verdict.ProfileObstacle(t.Profile, p.Host); err != nil {
+			return refuses(message.EndingIn("the profile "+t.Name+" "+err.Error(), p.Host.ProfileNamed(t.Name).Unread), cause.UnfitProfile)
 		}
 		if refusal := p.Rollbacks.ProfileRefusal(t.Name); refusal != nil {
 			return refusal
@@ -128,8 +127,8 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 	if len(p.Profiles()) < len(p.Node.Profiles) {
 		p.note("only the system is rolled back; to roll back a profile, use --on " + p.Node.Name + "." + p.Node.Profiles[0].Name)
 	}
-	if due := p.describeProfiles(); due != "" && !p.ActivatesProfiles() {
-		p.note("only the goal switch activates profiles: " + due)
+	if len(p.DueProfiles()) > 0 && !p.ActivatesProfiles() {
+		p.note("only the goal switch activates profiles: " + p.describeProfiles())
 	}
 	return nil
 }
@@ -137,10 +136,11 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 func (p *Plan) describeProfiles() string {
 	var all []string
 	for _, t := range p.DueProfiles() {
-		if t.Chosen > 0 && t.Chosen != p.Host.ProfileNamed(t.Name).Generation {
-			t.Difference = fmt.Sprintf("rolls back from generation %d to %d", p.Host.ProfileNamed(t.Name).Generation, t.Chosen)
+		what := t.Difference.String()
+		if present := p.Host.ProfileNamed(t.Name).Generation; t.Chosen > 0 && t.Chosen != present {
+			what = fmt.Sprintf("rolls back from generation %d to %d", present, t.Chosen)
 		}
-		all = append(all, "the profile "+t.Name+" "+t.Difference)
+		all = append(all, "the profile "+t.Name+" "+what)
 	}
 	return strings.Join(all, "; ")
 }

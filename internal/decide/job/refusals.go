@@ -76,8 +76,8 @@ func (p *Plan) unusableHost() *verdict.Decision {
 	if p.Goal == GoalPush {
 		h.UID = 0 // a trusted user may push
 	}
-	if why := verdict.Obstacle(h); why != "" {
-		return ends(verdict.Unusable, message.EndingIn(why, h.UnitsUnread))
+	if err := verdict.Obstacle(h); err != nil {
+		return ends(verdict.Unusable, message.EndingIn(err.Error(), h.UnitsUnread))
 	}
 	return nil
 }
@@ -101,10 +101,10 @@ func (p *Plan) changesFrozenHost() *verdict.Decision {
 }
 
 func (p *Plan) missingSpecialisation() *verdict.Decision {
-	if p.Variant.Refusal == "" {
+	if p.Variant.Missing == nil {
 		return nil
 	}
-	return refuses(p.Variant.Refusal, cause.NoSpecialisation)
+	return refuses(p.Variant.Missing.Error(), cause.NoSpecialisation)
 }
 
 func (p *Plan) otherPlatform() *verdict.Decision {
@@ -142,13 +142,14 @@ type Preamble struct {
 
 // Foregone is how a node ends without being contacted; nil if it has to be.
 func (j *Job) Foregone(p Preamble) *verdict.Decision {
+	takesSteps := j.Policy.BringsSystem && j.Goal.ChangesHosts() && !j.NoSteps
 	switch refusal := j.Node.Refusal(j.Policy.BringsSystem); {
 	case j.Node.EvalError != "":
 		return ends(verdict.EvalFailed, j.Node.EvalError)
 	case refusal != "" && (j.Goal != GoalBuild || len(j.Node.Payload()) == 0):
 		return refuses(refusal, cause.Unhonoured)
-	case j.Policy.BringsSystem && j.Goal.ChangesHosts() && !j.NoSteps && j.Node.PutAmongSecrets() != "":
-		return refuses(j.Node.PutAmongSecrets(), cause.Unhonoured)
+	case takesSteps && j.Node.PutAmongSecrets() != nil:
+		return refuses(j.Node.PutAmongSecrets().Error(), cause.Unhonoured)
 	case p.Unbuilt != nil && !p.Elsewhere:
 		return ends(verdict.BuildFailed, p.Unbuilt)
 	case p.Offline != "":

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"errors"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -75,7 +77,7 @@ func TestBackupSteps(t *testing.T) {
 		"another service":             {backup("postgres*"), upgraded("shop", true), state(steps.Skipped), warns("")},
 		"a service in a container":    {backup("postgres*"), upgraded("container@db/postgresql", true), state(steps.Runs)},
 		"a system that isn't built":   {backup("*"), state(steps.Later)},
-		"a failed comparison":         {backup("shop"), compared(upgrades.Comparison{Failure: "no answer"}), state(steps.Runs)},
+		"a failed comparison":         {backup("shop"), compared(upgrades.Comparison{Failure: errors.New("no answer")}), state(steps.Runs)},
 		"a retry":                     {backup("*"), failedSwitch(4, 5), state("")},
 		"a return to the good system": {backup("*"), failedSwitch(5, 3), state(steps.Skipped)},
 		"a rollback":                  {backup("*"), runs(3), rollbackTo(2), state(steps.Skipped)},

@@ -64,7 +64,7 @@ func (p *Plan) WatchedParts() (parts []WatchedPart) {
 	}
 	for _, t := range p.Targets {
 		has := h.ProfileNamed(t.Name)
-		isDue := !p.SystemDue && p.ActivatesProfiles() && t.Difference != ""
+		isDue := !p.SystemDue && p.ActivatesProfiles() && t.Difference.Exists()
 		add(WatchedPart{Profile: &t.Profile, System: t.Wanted, IsDue: isDue, IsNew: isDue && !has.Has(t.Wanted)}, has.Has(t.Wanted), has.Changes)
 	}
 	return parts

@@ -77,8 +77,8 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	var lines message.Notes
 	if why, ok := last[RollbackWithheld](r.Record); ok {
 		lines = lines.Add("not rolled back, because " + string(why))
-		if failure := p.Comparison.Failure; failure != "" {
-			lines[0] = message.Of(message.Quoting(lines[0].Whole(), failure))
+		if failure := p.Comparison.Failure; failure != nil {
+			lines[0] = message.Of(message.Quoting(lines[0].Whole(), failure.Error()))
 		}
 	}
 	var leftByReboot []moved.Copy

@@ -38,7 +38,7 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 		return verdict.Decision{Verdict: v, Reason: message.Of(reason...), Cause: cause.Cause{Kind: kind, Subject: t.Name}}
 	}
 	switch why := e.Failure; {
-	case e.After != nil && e.CutOff && verdict.ProfileDifference(t.Kind, e.Before.Package, *e.After) == "":
+	case e.After != nil && e.CutOff && !verdict.CompareProfile(t.Kind, e.Before.Package, *e.After).Exists():
 		return because(verdict.WentBack, cause.ProfileReturned, fmt.Sprintf("%s cut the host off, so the host rolled it back to generation %d", name, e.After.Generation))
 	case e.After != nil && e.CutOff:
 		return because(verdict.ActivationFailed, cause.ProfileFailed, name+" cut the host off, and its rollback failed")
@@ -56,7 +56,7 @@ func (e ProfileRun) decide(t job.Target) verdict.Decision {
 		return because(verdict.Locked, cause.ProfileBusy, fmt.Sprintf("waited %v for another activation of %s%s", e.Waited, name, supervisor(e.Before.Run)))
 	case e.Before.Unread != "":
 		return because(verdict.Refused, cause.UnfitProfile, message.Quoting(name+" can't be activated", e.Before.Unread))
-	case verdict.ProfileDifference(t.Kind, t.Wanted, e.Before) != "":
+	case verdict.CompareProfile(t.Kind, t.Wanted, e.Before).Exists():
 		return because(verdict.Unknown, cause.ProfileUnknown, name+" is out of date, but its activation did not start")
 	}
 	return verdict.Decision{Verdict: verdict.Unchanged}
@@ -157,7 +157,7 @@ func stoppedAheadOfTheSystem(why string) finding {
 // endOf is how a profile's part of the deploy has ended, and the profile as it was before and as it was last read.
 func (r Profiles) endOf(t job.Target) (v verdict.Verdict, first host.Profile, last *host.Profile) {
 	v, first = verdict.NotStarted, r.plan.Host.ProfileNamed(t.Name)
-	if t.Difference == "" {
+	if !t.Difference.Exists() {
 		v = verdict.Unchanged
 	}
 	last = new(first)

@@ -40,7 +40,7 @@ func (r *Record) MayHaveMigrated() string {
 		return "the systems were not checked for upgrades"
 	case len(upgrades) > 0 && !r.downgradeHasFailed():
 		return "an upgrade may have migrated data: " + upgrade.List(upgrades)
-	case c.Failure != "" && len(c.Moves) > 0:
+	case c.Failure != nil && len(c.Moves) > 0:
 		return "the check for upgrades failed"
 	case len(r.Profiles().returnable()) > 0:
 		return "the profile " + r.Profiles().returnable()[0].Name + " has changed, and profiles can't be checked for upgrades"

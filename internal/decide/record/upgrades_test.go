@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"errors"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
@@ -37,7 +39,9 @@ func TestRollbackUnlessUpgraded(t *testing.T) {
 	staged := func(w *world) { w.now.LinkOrder.Staged = true }
 	careful := health
 	careful.UnlessUpgraded = true
-	timedOut := func(w *world) { w.add(record.Compared{Moves: w.r.Plan().Upgrades.Moves, Failure: "no answer"}) }
+	timedOut := func(w *world) {
+		w.add(record.Compared{Moves: w.r.Plan().Upgrades.Moves, Failure: errors.New("no answer")})
+	}
 	situations{
 		"a typo":                              {compared(), activate(appFails), rollsBack(oldSystem)},
 		"an upgrade":                          {compared(newSystem), stays, says("shop 1 → 2"), advises(true)},

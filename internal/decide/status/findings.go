@@ -41,8 +41,8 @@ func (r Readings) describe(s *report.Status) {
 	runs, boots := h.Running, h.BaseOf(h.Running) // without an evaluation any base will do
 	if s.Wanted != "" {
 		v := verdict.Choose(verdict.Wish{Base: s.Wanted, Offered: h.SpecialisationsOfWanted(s.Wanted), Asked: p.Settings.Specialisation}, h)
-		if runs, boots, s.WantedSpecialisation = v.System, s.Wanted, v.Name; v.Refusal != "" {
-			s.Notes = append(s.Notes, v.Refusal)
+		if runs, boots, s.WantedSpecialisation = v.System, s.Wanted, v.Name; v.Missing != nil {
+			s.Notes = append(s.Notes, v.Missing.Error())
 		}
 	}
 	differences := verdict.Drift(verdict.Differences(runs, boots, h))
@@ -284,18 +284,18 @@ func findProfiles(s *report.Status, p *job.Plan) {
 		if !want.Package.IsZero() {
 			s.WantedProfiles = append(s.WantedProfiles, report.WantedProfile{Name: want.Name, Package: wanted})
 		}
-		difference := verdict.ProfileDifference(want.Kind, wanted, has)
-		if difference != "" {
-			s.Drift = append(s.Drift, name+" "+difference)
+		difference := verdict.CompareProfile(want.Kind, wanted, has)
+		if difference.Exists() {
+			s.Drift = append(s.Drift, name+" "+difference.String())
 		}
 		has.OtherScript = false // that is no fault
-		switch own := verdict.ProfileDifference(want.Kind, has.Package, has); {
+		switch own := verdict.CompareProfile(want.Kind, has.Package, has); {
 		case has.Run.Busy():
 			s.Find(report.Deploying, want.Name+" is being activated")
-		case has.Unread != "" || has.Unproven() || (own != "" && has.Package != "" && has.Has(wanted)):
-			findFault(s, want.Name+" "+own)
-		case difference != "":
-			s.Find(report.Outdated, want.Name+" "+difference)
+		case has.Unread != "" || has.Unproven() || (own.Exists() && has.Package != "" && has.Has(wanted)):
+			findFault(s, want.Name+" "+own.String())
+		case difference.Exists():
+			s.Find(report.Outdated, want.Name+" "+difference.String())
 		case p.Node.NoSystem && has.Specialisation != "":
 			s.Find(report.Fine, fmt.Sprintf("%s: generation %d, specialisation %s", want.Name, has.Generation, has.Specialisation))
 		case p.Node.NoSystem:

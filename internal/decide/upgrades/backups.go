@@ -33,7 +33,7 @@ func (p Plan) needOf(step nodemap.Step) need {
 		return notNeeded
 	case p.NeedsComparison:
 		return undecided
-	case in.Comparison.Failure != "" || slices.ContainsFunc(in.Comparison.Leaving, func(l Leaving) bool { return l.concerns(step) }):
+	case in.Comparison.Failure != nil || slices.ContainsFunc(in.Comparison.Leaving, func(l Leaving) bool { return l.concerns(step) }):
 		return needed
 	}
 	return notNeeded

@@ -44,8 +44,8 @@ type Comparison struct {
 	Leaving []Leaving
 	// Services are the names of those in the running system and in the new one; nil if these were not read.
 	Services []string
-	// Failure is why the comparison has not finished; empty if it has.
-	Failure string
+	// Failure is why the comparison has not finished; nil if it has.
+	Failure error
 }
 
 // BringsMajorUpgrade reports whether a service with data gets a higher major version than the running one.

@@ -47,8 +47,8 @@ type Downgrades struct {
 	Made, ByReboot, ByRollback []upgrade.Upgrade
 	// Losses are the dangers that would refuse the rollback.
 	Losses []danger.Danger
-	// Failure is why the systems could not be compared; empty if they were.
-	Failure string
+	// Failure is why the systems could not be compared; nil if they were.
+	Failure error
 }
 
 // Downgrades picks them from what the systems show.
@@ -64,8 +64,8 @@ const DataStays = "; data is not rolled back"
 
 // Lines name the downgrades that were found.
 func (d Downgrades) Lines() (all message.Notes) {
-	if d.Failure != "" {
-		all = append(all, message.Of(message.Quoting("could not check for downgrades of services with data", d.Failure)))
+	if d.Failure != nil {
+		all = append(all, message.Of(message.Quoting("could not check for downgrades of services with data", d.Failure.Error())))
 	}
 	add := func(what, verbEnding string, downgrades []upgrade.Upgrade, end string) {
 		if len(downgrades) > 0 {

@@ -22,8 +22,8 @@ func (p Plan) Warnings() message.Notes {
 }
 
 func (p Plan) rollbackWarnings() message.Notes {
-	if failure := p.in.Comparison.Failure; failure != "" {
-		return message.Notes{message.Of(message.Quoting("could not check what this downgrades", failure))}
+	if failure := p.in.Comparison.Failure; failure != nil {
+		return message.Notes{message.Of(message.Quoting("could not check what this downgrades", failure.Error()))}
 	}
 	downgrades, upgrades := p.RollbackChanges()
 	warnings := Downgrades{Made: downgrades}.Lines()
@@ -40,8 +40,8 @@ func (p Plan) Describe(out *report.Planned, alwaysRollBack []string) {
 		return
 	}
 	c := p.in.Comparison
-	if c.Failure != "" {
-		out.Warnings = append(out.Warnings, message.Of(message.Quoting("could not check for upgrades", c.Failure)))
+	if c.Failure != nil {
+		out.Warnings = append(out.Warnings, message.Of(message.Quoting("could not check for upgrades", c.Failure.Error())))
 	}
 	out.Upgrades = c.Upgrades
 	out.RunsAlready = slices.DeleteFunc(slices.Clone(c.Upgrades), func(u upgrade.Upgrade) bool {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"errors"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
@@ -47,7 +49,7 @@ func rollsBack(direction Direction) change {
 
 func upToDate(in *Input)     { in.Work = steps.Nothing }
 func onlyProfiles(in *Input) { in.HasSystem = false }
-func unanswered(in *Input)   { in.Comparison.Failure = "no answer" }
+func unanswered(in *Input)   { in.Comparison.Failure = errors.New("no answer") }
 func afterTest(in *Input)    { in.LastGood, in.OldDefault = "/good", "/good" }
 func unproven(in *Input)     { in.Unproven = &host.Activation{Before: "/good", Systems: []string{"/bad"}} }
 func keeps(in *Input)        { in.KeepsUpgrades = true }
@@ -223,7 +225,7 @@ func TestWhatAReturnWouldDowngrade(t *testing.T) {
 		"a reboot or a rollback would downgrade db 2 → 1" + DataStays:     {ByReboot: db, ByRollback: db},
 		"a reboot would downgrade db 2 → 1":                               {ByReboot: db},
 		"a rollback would downgrade db 2 → 1" + DataStays:                 {ByRollback: db},
-		"could not check for downgrades of services with data: no answer": {Failure: "no answer"},
+		"could not check for downgrades of services with data: no answer": {Failure: errors.New("no answer")},
 	} {
 		if got := strings.Join(d.Lines().Whole(), "\n"); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -39,7 +39,7 @@ func (s Profiles) bring(ctx context.Context, t job.Target, vars shell.Vars) (e r
 	for began := time.Now(); ; {
 		before, err := s.ask(ctx, t.Profile, "prepare", nil)
 		e = record.ProfileRun{Before: before, Failure: s.Fail(ctx, err)}
-		if err != nil || before.Unread != "" || verdict.ProfileDifference(t.Kind, t.Wanted, before) == "" {
+		if err != nil || before.Unread != "" || !verdict.CompareProfile(t.Kind, t.Wanted, before).Exists() {
 			return e
 		}
 		run := shell.Vars{"link": before.Link, "number": 1, "seen": 0}

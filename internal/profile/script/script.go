@@ -107,7 +107,7 @@ func (s Profiles) bringGuarded(ctx context.Context, e *record.ProfileTaken, vars
 	p, old := s.Record.Plan(), e.Target
 	before := p.Host.ProfileNamed(old.Name)
 	old.Wanted, old.Chosen = before.Package, before.Generation
-	if e.Target.Difference != "" {
+	if e.Target.Difference.Exists() {
 		if err := s.Guard.Protect(ctx, s.undoable(e.Target, old)); err != nil {
 			e.Before, e.Failure = before, s.Fail(ctx, err)
 			return login
