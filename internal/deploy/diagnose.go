@@ -37,7 +37,7 @@ func (w *Worker) diagnose(ctx context.Context) {
 	case room:
 		p, end := w.Record.Plan(), *w.Record.End()
 		kind := diagnosis.Room(end, ask(diagnosis.RoomScript))
-		if kind == 0 && end.Verdict == verdict.Unfinalized && p.BootIsFull(bootmenu.Parse(ask(probe.Observe(p.ToBoot(), probe.WithBootLayout())))) {
+		if kind == 0 && end.Verdict == verdict.Unfinalized && p.Entry.FailedForRoom(bootmenu.Parse(ask(probe.Observe(p.ToBoot(), probe.WithBootLayout())))) {
 			kind = cause.LoaderLacksRoom
 		}
 		w.Record.Add(record.Diagnosed{Cause: kind})

@@ -123,7 +123,7 @@ func (w *Worker) probed(ctx context.Context, h *host.Host, failure *cause.Failur
 
 // inspectLoader reads the wanted system's boot loader in the deployer's store, if the host could not.
 func (w *Worker) inspectLoader(ctx context.Context) {
-	if p := w.Record.Plan(); p.LacksLoader() && inStore(p.ToBoot()) {
+	if p := w.Record.Plan(); p.Entry.LacksLoader && inStore(p.ToBoot()) {
 		system := p.System
 		system.Loader, system.BootLayout = w.tools.Copier.InspectLoader(ctx, p.ToBoot())
 		w.Record.Add(record.Inspected{System: system})

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/closure/collect"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/generations"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/probe"
@@ -42,14 +42,14 @@ func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
 		if o.Agreed != nil {
 			c.Generations = slices.DeleteFunc(c.Generations, func(n int) bool { return !slices.Contains(o.Agreed[r.Node].Freed.Generations, n) })
 		}
-		w.Record.Add(record.Note(c.Note))
+		w.Record.Add(record.Note(c.Note()))
 		g := collection{Visit: w, Collection: c, on: collect.Collector{Host: w.Session, Limit: o.Limit}, result: &r}
 		if g.run(ctx) {
 			measured := r.BootAvailable
 			if o.Preview {
 				measured = nil
 			}
-			w.Record.Add(record.Note(c.BootNote(w.Record.Plan().Host, measured)))
+			w.Record.Add(record.Note(c.Shortage(measured).Note()))
 			w.Record.Add(record.Foregone{Decision: c.Blocked})
 		}
 	})
@@ -61,7 +61,7 @@ func (w Visit) GC(ctx context.Context, o GCOptions) report.Collected {
 // collection is the verb gc on one host. Each of its methods reports whether the next one may follow.
 type collection struct {
 	Visit
-	job.Collection
+	generations.Collection
 	on     collect.Collector
 	result *report.Collected
 }
@@ -170,5 +170,5 @@ func (g collection) checkDeleted(ctx context.Context) error {
 	}
 	g.noteBootRoom(now)
 	g.result.Freed.BootBytes = now.BootLayout.FreedSince(g.Record.Plan().Host.BootLayout)
-	return g.Verify(g.Record.Plan().Host, now)
+	return g.Verify(now.BootEntry, now.Generations)
 }

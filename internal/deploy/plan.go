@@ -111,7 +111,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	p.HostName, p.Renaming = plan.Host.HostName, verdict.Renaming(plan.Host, plan.System.HostName)
 	if w.Record.End() == nil && (w.entry.checked == nil || w.Record.Add(*w.entry.checked)) && plan.IsUpToDate {
 		w.Record.Add(record.Idle{})
-		p.Actions, p.RemovedGenerations = plan.Actions(), plan.Surplus(plan.Host.Generation)
+		p.Actions, p.RemovedGenerations = plan.Actions(), plan.Cleanup.Surplus(plan.Host.Generation)
 	}
 	if v, _ := w.Visit().outcome(); v == "" || v == verdict.Updated {
 		p.Puts = w.steps.comparePuts(ctx, p.Steps)
@@ -141,8 +141,8 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	}
 	w.planUpgrades(ctx, p)
 	p.Actions = plan.Actions()
-	p.RemovedGenerations = plan.Surplus(cmp.Or(p.NextGeneration, math.MaxInt)) // a system that is not built gets a new generation
-	p.Warnings = p.Warnings.Add(plan.UnknownBootRoom())
+	p.RemovedGenerations = plan.Cleanup.Surplus(cmp.Or(p.NextGeneration, math.MaxInt)) // a system that is not built gets a new generation
+	p.Warnings = p.Warnings.Add(plan.Entry.RoomWarning())
 	plan.DescribeReboot(p)
 	w.foreseeEndedJobs(ctx, p)
 	var err error
@@ -221,7 +221,7 @@ func (w Planner) survey(ctx context.Context, p *report.Planned) {
 	}
 	p.Copy = toCopy(s)
 	p.Space = &report.Space{StoreFree: s.StoreFree, StoreNeeds: s.MissingBytes, BootFree: -1}
-	if boot := w.Record.Plan().BootEntry().Rooms; len(boot) > 0 {
+	if boot := w.Record.Plan().Entry.Forecast.Rooms; len(boot) > 0 {
 		p.Space.BootFree, p.Space.BootNeeds = boot[0].Free, boot[0].Needs
 	}
 	p.NextGeneration, p.Warnings = nextGeneration(w.Record.Plan().Host, s, p.Wanted), p.Warnings.Add(s.Notes...)

@@ -1,54 +1,11 @@
 package verdict
 
 import (
-	"encoding/json"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
-
 	"errors"
+	"fmt"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 )
-
-// Compatibility is what switch-to-configuration compares to decide whether a system can replace
-// a running one without a reboot.
-type Compatibility struct {
-	// Interface is the init-interface-version; empty when unknown.
-	Interface string
-	// Inhibitors is switch-inhibitors, a JSON object of strings; empty when there is none.
-	Inhibitors string
-}
-
-// Refusal says, before anything is copied, why the host would refuse to switch from the running
-// to the wanted system; empty when it would not, as far as we know.
-//
-// switch-to-configuration refuses another init interface, and a key of switch-inhibitors that
-// has different values in the two systems; see nixos/modules/system/activation in nixpkgs.
-func Refusal(running, wanted Compatibility, noCheck bool) string {
-	if running.Interface != "" && wanted.Interface != "" && running.Interface != wanted.Interface {
-		return fmt.Sprintf("the init interface changes (%s -> %s), which needs a reboot", running.Interface, wanted.Interface)
-	}
-	if noCheck {
-		return ""
-	}
-	var now, then map[string]string
-	if json.Unmarshal([]byte(running.Inhibitors), &now) != nil || json.Unmarshal([]byte(wanted.Inhibitors), &then) != nil {
-		// There are none, or only the host's own check can read them.
-		return ""
-	}
-	var changes []string
-	for _, key := range slices.Sorted(maps.Keys(then)) {
-		if old, both := now[key]; both && old != then[key] {
-			changes = append(changes, fmt.Sprintf("%s: %s -> %s", key, old, then[key]))
-		}
-	}
-	if len(changes) == 0 {
-		return ""
-	}
-	return "critical components change (" + strings.Join(changes, ", ") + "), which needs a reboot"
-}
 
 // Obstacle says why no system can be deployed to the host; nil when one can.
 func Obstacle(h host.Host) error {

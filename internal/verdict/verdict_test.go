@@ -267,34 +267,6 @@ func TestTable(t *testing.T) {
 	}
 }
 
-func TestRefusal(t *testing.T) {
-	for _, tt := range []struct {
-		name            string
-		running, wanted Compatibility
-		noCheck         bool
-		want            string
-	}{
-		{"nothing known", Compatibility{}, Compatibility{}, false, ""},
-		{"same", Compatibility{"systemd 2", `{"a":"x"}`}, Compatibility{"systemd 2", `{"a":"x"}`}, false, ""},
-		{"interface", Compatibility{"systemd 2", ""}, Compatibility{"systemd 3", ""}, false, "init interface"},
-		{"the new system is not built yet", Compatibility{"systemd 2", `{"d":"x"}`}, Compatibility{}, false, ""},
-		{"the running interface is unknown", Compatibility{}, Compatibility{"systemd 2", ""}, false, ""},
-		{"an old value that only the host can compare", Compatibility{"", `{"d":1}`}, Compatibility{"", `{"d":"1"}`}, false, ""},
-		{"or a new one", Compatibility{"", `{"d":"1"}`}, Compatibility{"", `{"d":1}`}, false, ""},
-		{"interface, unchecked", Compatibility{"systemd 2", ""}, Compatibility{"systemd 3", ""}, true, "init interface"},
-		{"inhibitor", Compatibility{"", `{"dbus-implementation":"dbus"}`}, Compatibility{"", `{"dbus-implementation":"broker"}`}, false, "dbus-implementation: dbus -> broker"},
-		{"inhibitor, unchecked", Compatibility{"", `{"d":"dbus"}`}, Compatibility{"", `{"d":"broker"}`}, true, ""},
-		{"a new key", Compatibility{"", `{}`}, Compatibility{"", `{"d":"broker"}`}, false, ""},
-		{"a key that is gone", Compatibility{"", `{"d":"x"}`}, Compatibility{"", `{}`}, false, ""},
-		{"an older system without the file", Compatibility{}, Compatibility{"", `{"d":"x"}`}, false, ""},
-		{"another form", Compatibility{"", `["d"]`}, Compatibility{"", `["e"]`}, false, ""},
-	} {
-		if got := Refusal(tt.running, tt.wanted, tt.noCheck); (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
-			t.Errorf("%s: Refusal = %q, want %q", tt.name, got, tt.want)
-		}
-	}
-}
-
 func TestRefusedNotes(t *testing.T) {
 	for profile, want := range map[string]int{"old": 0, "new": 1} {
 		if got := RefusedNotes(systems("old", profile, "grub", "old"), "new"); len(got) != want {

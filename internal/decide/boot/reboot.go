@@ -1,7 +1,35 @@
-// Package boot decides whether and how a deploy reboots a host. It is pure.
 package boot
 
-import "strings"
+import (
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+)
+
+// RebootFacts decide whether a host switches to the new system, reboots into it, or does both.
+type RebootFacts struct {
+	Host Host
+	// ToBoot is the new system. ToRun is the same, or else its specialisation with the name Specialisation.
+	ToBoot, ToRun  string
+	Specialisation string
+	// Compatibility is that of the running system, of ToBoot, and of ToRun.
+	Compatibility struct{ Running, ToBoot, ToRun Compatibility }
+	// ChosenByHost, if not nil, is the compatibility of a rollback's target, which only the host has read.
+	ChosenByHost *Compatibility
+	// Unbooted are the parts of the new system that only a boot starts, such as its kernel.
+	Unbooted []string
+	// IsUnproven says that the activation of the running system has failed, or has not finished.
+	IsUnproven bool
+
+	// Mode says when to reboot, and ModeByFlag that it comes from the command line instead of the node map.
+	Mode       nodemap.Reboot
+	ModeByFlag bool
+	// GoalActivates says that the goal is test or switch.
+	GoalActivates bool
+	// ActivateFirst, Force and NoCheck are the flags with these names.
+	ActivateFirst, Force, NoCheck bool
+	UnderOpenTofu                 bool
+}
 
 // Cause is why a host reboots.
 type Cause int
@@ -13,35 +41,133 @@ const (
 	Forced
 	// CannotSwitch says that only a boot can start the new system.
 	CannotSwitch
-	// NewParts says that the new system has parts that only a boot starts, such as a kernel.
+	// NewParts says that the new system has parts that only a boot starts.
 	NewParts
 	// NotBootedYet is the reboot of a host that gets every system in this way.
 	NotBootedYet
 )
 
-// Reboot says whether the host reboots into the new system, and why. With the zero value, it doesn't.
+// method is how the operator can reboot a host later.
+type method int
+
+const (
+	byFlag method = iota
+	byHand
+	byOpenTofu
+)
+
+// Reboot says how the host starts the new system. With the zero value, it neither switches nor reboots.
 type Reboot struct {
 	Cause Cause
-	// Obstacle is what prevents a switch.
-	Obstacle string
-	// Parts are the parts of the new system that only a boot starts.
-	Parts []string
+	// Activates says that the running host switches to the new system. If a reboot is due too, that comes afterwards.
+	Activates bool
+
+	unbooted []string
+	// obstacle is in the way of a switch from the running system, and obstacleFromBase in that of one from the new system to its
+	// specialisation.
+	obstacle, obstacleFromBase SwitchObstacle
+	specialisation             string
+	later                      method
+}
+
+// DecideReboot decides how the host starts the new system.
+func DecideReboot(f RebootFacts) Reboot {
+	r := Reboot{
+		unbooted:         f.Unbooted,
+		obstacle:         f.switchObstacle(),
+		obstacleFromBase: obstacleBetween(f.Compatibility.ToBoot, f.Compatibility.ToRun, f.NoCheck),
+		specialisation:   f.Specialisation,
+		later:            f.laterMethod(),
+	}
+	canSwitch := !r.obstacle.Exists()
+	r.Cause = f.cause(canSwitch)
+	r.Activates = f.activates(r.IsDue(), canSwitch)
+	return r
 }
 
 // IsDue reports whether the host reboots.
 func (r Reboot) IsDue() bool { return r.Cause != NoReboot }
 
-// Reason says why the host reboots; empty if it doesn't.
-func (r Reboot) Reason() string {
-	switch r.Cause {
-	case Forced:
-		return "--force was given"
-	case CannotSwitch:
-		return r.Obstacle
-	case NewParts:
-		return "new " + strings.Join(r.Parts, ", ")
-	case NotBootedYet:
-		return "the host has not booted this system yet"
+// Refusal refuses a switch that the host would refuse; nil otherwise. After a reboot, a specialisation is started by a switch from
+// its base, so a reboot doesn't help if that switch is impossible too.
+func (r Reboot) Refusal() *verdict.Decision {
+	switchFails := r.Activates && r.obstacle.Exists()
+	needsBoot := r.IsDue() || switchFails
+	switch {
+	case needsBoot && r.obstacleFromBase.Exists():
+		return refusal(r.onlyFromBootMenu(), 0)
+	case switchFails:
+		return refusal(r.obstacle.String(), cause.NeedsReboot)
 	}
-	return ""
+	return nil
+}
+
+func (f RebootFacts) switchObstacle() SwitchObstacle {
+	switch {
+	case f.Host.Running.Toplevel == f.ToRun:
+		return SwitchObstacle{}
+	case f.Host.Running.Toplevel == "":
+		return SwitchObstacle{NoCurrentSystem: true}
+	case f.ChosenByHost != nil:
+		return obstacleBetween(f.Compatibility.Running, *f.ChosenByHost, f.NoCheck)
+	}
+	return obstacleBetween(f.Compatibility.Running, f.Compatibility.ToRun, f.NoCheck)
+}
+
+func (f RebootFacts) cause(canSwitch bool) Cause {
+	// We never reboot the deployer, so the node map's setting would fail each deploy there. The flag gets an error later.
+	ignoresMap := f.Host.IsDeployer && !f.ModeByFlag
+	if f.Mode == nodemap.RebootNever || ignoresMap {
+		return NoReboot
+	}
+	if f.hasBootedIt(canSwitch) {
+		// The node map alone must not turn a --force for secrets into a reboot.
+		alwaysByFlag := f.ModeByFlag && f.Mode == nodemap.RebootAlways
+		if f.Force && alwaysByFlag {
+			return Forced
+		}
+		return NoReboot
+	}
+	switch {
+	case !canSwitch:
+		return CannotSwitch
+	case len(f.Unbooted) > 0:
+		return NewParts
+	case f.Mode == nodemap.RebootAlways:
+		return NotBootedYet
+	}
+	return NoReboot
+}
+
+// hasBootedIt reports whether the host has booted the new system or a specialisation of it, still runs one of these, and needs no
+// further boot to run the right one.
+func (f RebootFacts) hasBootedIt(canSwitch bool) bool {
+	stayedOnIt := f.Host.Booted.isVariantOf(f.ToBoot) && f.Host.Running.isVariantOf(f.ToBoot)
+	runsWell := f.Host.Running.Toplevel == f.ToRun && !f.IsUnproven
+	switchSuffices := f.GoalActivates && canSwitch
+	return stayedOnIt && (runsWell || switchSuffices)
+}
+
+// activates prefers to switch before a reboot in the mode "needed": the guard rolls back an activation that locks us out, but
+// not a boot.
+func (f RebootFacts) activates(reboots, canSwitch bool) bool {
+	switch {
+	case !f.GoalActivates:
+		return false
+	case !reboots:
+		return true
+	case f.Mode == nodemap.RebootNeeded:
+		return canSwitch
+	}
+	return f.ActivateFirst
+}
+
+func (f RebootFacts) laterMethod() method {
+	switch {
+	case f.Host.IsDeployer:
+		return byHand
+	case f.UnderOpenTofu:
+		return byOpenTofu
+	}
+	return byFlag
 }

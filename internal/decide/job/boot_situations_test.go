@@ -2,15 +2,18 @@ package job_test
 
 import (
 	"cmp"
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/bootmenu"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 func TestWhenAHostReboots(t *testing.T) {
@@ -73,7 +76,7 @@ func TestWhatProtectsAReboot(t *testing.T) {
 	})
 	showsLastResort := question("the plan shows a last resort", func(p *job.Plan) bool { return described(p).TrialBoot.LastResort != nil })
 	timer := question("timer", func(p *job.Plan) time.Duration { return p.Trial.Timer })
-	waits := question("wait", (*job.Plan).RebootLimit)
+	waits := question("wait", func(p *job.Plan) time.Duration { return p.Trial.WaitLimit(p.Limits.Reboot) })
 	cleansUp := question("removes the earlier trial", func(p *job.Plan) bool { return p.Takes(job.OldTrial) })
 	loaders := func(from, to string) move {
 		return func(w *world) { w.Host.Trial.BootedLoader.Kind, w.System.Loader.Kind = from, to }
@@ -133,7 +136,7 @@ func TestWhatProtectsAReboot(t *testing.T) {
 		"it has no generation":                     {func(w *world) { w.Host.Generations = nil }, ageInDays(0), func(w *world) { w.Host.Trial.BootedAt = today.AddDate(0, 0, -9) }, ageInDays(9)},
 		"two fallbacks":                            {booted(2), reaches(system(2), 2), reaches(system(4), 4)},
 		"a killed trial is still armed":            {leftOver, entry(system(5)), cleansUp(true)},
-		"an old entry alone is no last resort":     {booted(2), entry(system(2)), question("on its last resort", (*job.Plan).OnLastResort)(false)},
+		"an old entry alone is no last resort":     {booted(2), entry(system(2)), question("on its last resort", func(p *job.Plan) bool { return p.OldTrial == boot.OnLastResort })(false)},
 		"systemd-boot still lists the last resort": {booted(2), loaders(host.SystemdBoot, ""), func(w *world) {
 			w.Host.BootLayout = bootmenu.Layout{Complete: true, Partitions: []bootmenu.Partition{{Free: 1 << 30, Entries: []bootmenu.Entry{{System: system(2)}}}}}
 		}, fallbacks(4, 2)},
@@ -142,7 +145,37 @@ func TestWhatProtectsAReboot(t *testing.T) {
 		"that base is never its own fallback": {wantsGUI, upToDate, func(w *world) {
 			w.Host.Generations = append(w.Host.Generations, host.Generation{Number: 5, System: system(5)})
 		}, fallbacks(4, 0), wasFallback, fallbacks(4, 0)},
-		"an older specialisation runs":   {hasGUI(5), booted(3), runsGUI(2), staged, fallbacks(2, 3)},
-		"a test runs on the last resort": {leftOver, booted(2), entry(system(2)), runs(6), cleansUp(false)},
+		"a specialisation's own kernel has booted": {runsGUI(4), hasGUI(5), booted(40), fallbacks(0, 0), protection(report.TrialFull)},
+		"an older specialisation runs":             {hasGUI(5), booted(3), runsGUI(2), staged, fallbacks(2, 3)},
+		"a test runs on the last resort":           {leftOver, booted(2), entry(system(2)), runs(6), cleansUp(false)},
 	}.run(t, trial(nodemap.TrialRequired))
+}
+
+// The rules are those of package boot. These situations check the facts that it gets.
+func TestWhetherABootEntryFits(t *testing.T) {
+	// The boot partition has 1 MiB free, and initrds of 10 MiB for generation 1 and for the others. The new system brings a third.
+	fullBoot := func(w *world) {
+		lines := []string{"partition /boot 1024 1024 own", "file 10485760 EFI/nixos/1.efi", "file 10485760 EFI/nixos/4.efi"}
+		for n, initrd := range []int{1, 4, 4, 4, 5} {
+			toplevel := system(n + 1)
+			lines = append(lines, "installer "+toplevel+" place systemd_boot|/boot|/boot", "installer "+toplevel+" limit 10",
+				fmt.Sprintf("system %s 1 /nix/store/kernel 10485760 /nix/store/%d", toplevel, initrd))
+		}
+		for _, g := range w.Host.Generations {
+			lines = append(lines, fmt.Sprintf("generation system-%d-link %s", g.Number, g.System))
+		}
+		for _, line := range append(lines, "current system-4-link", "complete") {
+			w.Host.BootLayout.Read(line)
+		}
+	}
+	because := question("cause", func(p *job.Plan) cause.Kind { return p.End.Cause.Kind })
+	ownInitrd := func(w *world) { w.Host.BootLayout.Systems[system(3)] = w.Host.BootLayout.Systems[system(5)] }
+	noHistory := func(w *world) { w.Host.Generations = nil }
+	situations{
+		"gc would make room":                {is(verdict.CopyFailed), because(cause.BootFull), noHistory, because(cause.BootFull)},
+		"the host has booted the other one": {booted(1), because(cause.ProtectedKernels), noHistory, because(cause.ProtectedKernels)},
+		"--no-check":                        {func(w *world) { w.NoCheck = true }, goesOn},
+		"no entry is made":                  {goal(job.GoalTest), goesOn},
+		"a rollback goes ahead":             {rollsBack, ownInitrd, goesOn, says("until there is room")},
+	}.run(t, fullBoot)
 }

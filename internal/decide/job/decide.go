@@ -11,6 +11,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/colleagues"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/containers"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/generations"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/lock"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/rollback"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
@@ -67,7 +68,12 @@ type Plan struct {
 	Differences []verdict.Difference
 	// Reboot says whether the host reboots into the system, and why.
 	Reboot boot.Reboot
-	Trial  Trial
+	Trial  boot.Trial
+	// OldTrial says what happens to the remains of an earlier trial boot.
+	OldTrial boot.Leftovers
+	// Entry is the system's boot entry, and Cleanup says which generations go once it is made.
+	Entry   boot.Entry
+	Cleanup generations.Cleanup
 	// Activates says that the running host switches to the system.
 	Activates bool
 	// IsUpToDate says that the host's system and profiles need nothing. It is false if that can't be proved, or if a switch under
@@ -122,13 +128,16 @@ func Decide(j Job, k Known) *Plan {
 	if p.forcesActivation() && !p.Node.NoSystem && !p.Needs(verdict.ActActivate) {
 		p.Differences = append(p.Differences, verdict.Difference{Kind: verdict.Forced})
 	}
-	p.Reboot = p.rebootReason()
-	p.Trial = p.trial()
-	p.Activates = p.activates()
+	p.Reboot = p.decideReboot()
+	p.Trial = p.decideTrial()
+	p.OldTrial = p.decideLeftovers()
+	p.Activates = p.Reboot.Activates
 	p.Targets = p.targets()
 	p.SystemDue = !p.Node.NoSystem && !p.systemIsUpToDate()
 	p.IsUpToDate = p.systemIsUpToDate() && !(p.ActivatesProfiles() && len(p.DueProfiles()) > 0)
 	p.Work = p.work()
+	p.Entry = p.decideEntry()
+	p.Cleanup = p.decideCleanup()
 	p.Secrets = secrets.Decide(p.secretsInputs())
 	p.Upgrades = p.decideUpgrades()
 	p.Colleagues = p.decideColleagues()
@@ -231,7 +240,7 @@ func (p *Plan) admit() *verdict.Decision {
 	p.note(p.rollbackNotes()...)
 	p.note(p.rejectedNotes()...)
 	p.note(p.Secrets.MissingNote(), p.Secrets.UndrainedNote(p.Before))
-	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), p.unprotectedNote(), p.bootNote(), p.keepDaysNote())
+	p.note(verdict.Renaming(h, p.System.HostName), p.variantNote(), p.Trial.Note(), p.Entry.Note(), p.Cleanup.Note())
 	if len(h.FailedUnits) > 0 && (p.IsUpToDate || !p.Needs(verdict.ActActivate)) { // an activation names them itself
 		what := "failed units: "
 		if p.Secrets.Due || !p.IsUpToDate || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them
@@ -249,7 +258,7 @@ func (p *Plan) admit() *verdict.Decision {
 	p.Detail = p.describeUpToDate()
 	p.note(h.Restarts())
 	if p.Assessment.RebootHelps {
-		p.note(p.RebootAdvice(h))
+		p.note(p.Reboot.Advice(h.NeedsReboot))
 	}
 	switch {
 	case p.Secrets.Due:
@@ -264,7 +273,7 @@ func (p *Plan) admit() *verdict.Decision {
 
 // maintainsBoot reports whether the deploy changes the boot loader or the generations, even of a host that is up to date.
 func (p *Plan) maintainsBoot() bool {
-	return p.InstallBootloader || p.clearsTrial() || len(p.Surplus(p.Host.Generation)) > 0
+	return p.InstallBootloader || p.OldTrial == boot.Remove || len(p.Cleanup.Surplus(p.Host.Generation)) > 0
 }
 
 // note adds those of the texts that are not empty.

@@ -15,16 +15,17 @@ import (
 func TestWhichGenerationsGCDeletes(t *testing.T) {
 	deletes := question("deleted", func(p *job.Plan) string { return fmt.Sprint(p.Collection().Generations) })
 	blocked := question("blocked", func(p *job.Plan) bool { return p.Collection().Blocked != nil })
+	isLocked := question("locked", func(p *job.Plan) bool { return p.Collection().End != nil })
 	spent := func(w *world) { w.Host.SpentEntry, w.Host.BootEntry = "nixos-generation-4+0-3.conf", system(3) }
 	verifies := func(entry, deleted int, want bool) move {
 		return question("verified", func(p *job.Plan) bool {
 			now := p.Host
 			now.BootEntry, now.Generations = system(entry), now.Generations[deleted:]
-			return p.Collection().Verify(p.Host, now) == nil
+			return p.Collection().Verify(now.BootEntry, now.Generations) == nil
 		})(want)
 	}
 	rewrites := question("rewrites the menu", func(p *job.Plan) bool { return p.Collection().RewritesMenu() })
-	hasNote := question("has a note", func(p *job.Plan) bool { return p.Collection().Note != "" })
+	hasNote := question("has a note", func(p *job.Plan) bool { return p.Collection().Note() != "" })
 	staleEntry := all(keep(0), func(w *world) {
 		for _, line := range []string{"installer " + system(4) + " place grub|/boot|", "partition /boot 1024 99 own", "entry grub 9 0 /gone", "complete"} {
 			w.Host.BootLayout.Read(line)
@@ -41,12 +42,17 @@ func TestWhichGenerationsGCDeletes(t *testing.T) {
 		"removing it could change the default":                {staleEntry, func(w *world) { w.Host.BootsOnce = true }, rewrites(false), blocked(false), hasNote(true)},
 		"the profile is no generation":                        {staleEntry, func(w *world) { w.Host.Generation = 0 }, rewrites(false)},
 		"an older default entry must stay":                    {func(w *world) { w.Host.BootEntry = system(3) }, verifies(3, 2, true), verifies(4, 2, false)},
-		"a container keeps its profile":                       {container, runs(3), question("default", func(p *job.Plan) string { return p.Collection().Default })(system(4))},
+		"a trial boot is unfinished":                          {func(w *world) { w.Host.Trial.Left = true }, blocked(true)},
+		"another deploy has the lock":                         {locked, isLocked(true), func(w *world) { w.Orphaned = true }, isLocked(false), switching, isLocked(true)},
+		"only profiles":                                       {noSystem, deletes("[]"), question("spare", func(p *job.Plan) int { return len(p.Collection().Spare) })(0)},
+		"--keep-days overrules only the map's 0": {keep(0), func(w *world) { w.Deploy.KeepDays = new(1) }, deletes("[]"),
+			func(w *world) { w.node.Deploy.Keep, w.Deploy.Keep = new(0), nil }, deletes("[1 2]")},
+		"a container keeps its profile": {container, runs(3), question("default", func(p *job.Plan) string { return p.Collection().Default })(system(4))},
 	}.run(t, goal(job.GoalVisit), keep(2))
 }
 
 func TestWhichGenerationsADeployDeletes(t *testing.T) {
-	deletes := question("deleted", func(p *job.Plan) string { return fmt.Sprint(p.Surplus(5)) })
+	deletes := question("deleted", func(p *job.Plan) string { return fmt.Sprint(p.Cleanup.Surplus(5)) })
 	situations{
 		"a new system":                    {deletes("[1 2 3]"), does("copy switch review finalize tidy")},
 		"the last three days stay":        {func(w *world) { w.Deploy.KeepDays = new(3) }, deletes("[1]")},

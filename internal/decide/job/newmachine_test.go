@@ -20,7 +20,7 @@ func TestInstallerIsNamedButNotRefused(t *testing.T) {
 func TestRebootAdviceUnderOpenTofu(t *testing.T) {
 	h := usable(func(h *host.Host) { h.NeedsReboot = []string{"kernel"} })
 	for _, under := range []bool{true, false} {
-		if advice := decide(Options{UnderOpenTofu: under}, h).RebootAdvice(h); strings.Contains(advice, "-replace") != under {
+		if advice := decide(Options{UnderOpenTofu: under}, h).Reboot.Advice(h.NeedsReboot); strings.Contains(advice, "-replace") != under {
 			t.Errorf("under OpenTofu: %v; %s", under, advice)
 		}
 	}

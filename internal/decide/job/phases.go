@@ -3,6 +3,7 @@ package job
 import (
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
@@ -98,7 +99,7 @@ func (p *Plan) phases() []Phase {
 	add(Copy, supplies)
 	add(Build, supplies && p.BuildsOnHost)
 	add(DryActivate, p.Goal == GoalDryActivate)
-	add(OldTrial, p.clearsTrial())
+	add(OldTrial, p.OldTrial == boot.Remove)
 	add(Secrets, secrets || p.Secrets.Due && p.Node.HasLastingSecrets())
 	add(Before, true)
 	all = append(all, p.profilePhases(FirstProfiles)...)
@@ -107,16 +108,16 @@ func (p *Plan) phases() []Phase {
 	all = append(all, p.profilePhases(Profiles)...)
 	add(After, !reboots && !stepsComeLast)
 	add(Review, p.FinishesSteps() && !reviewsLate && !stepsComeLast)
-	add(Finalize, p.Goal.Boots() && !p.Trial.On && (p.SystemDue || p.InstallBootloader))
+	add(Finalize, p.Entry.When == boot.BeforeReboot)
 	add(Reboot, reboots)
 	add(Specialise, reboots && p.Variant.Name != "")
 	all = append(all, p.profilePhases(LateProfiles)...)
 	add(AfterReboot, reboots && !stepsComeLast)
 	add(LateReview, p.FinishesSteps() && reviewsLate && !stepsComeLast)
-	add(LateFinalize, p.Trial.On)
+	add(LateFinalize, p.Entry.When == boot.AfterTrial)
 	add(AfterRollback, stepsComeLast)
 	add(RollbackReview, p.FinishesSteps() && stepsComeLast)
-	add(Tidy, p.tidies())
+	add(Tidy, p.Cleanup.IsEnabled)
 	return all
 }
 

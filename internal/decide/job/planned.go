@@ -18,7 +18,7 @@ import (
 // has ended the node.
 func (p *Plan) Describe(out *report.Planned, goesOn bool) {
 	out.Now = &report.PlannedHost{State: p.Host.State, Identity: p.Host.Identity}
-	out.NeedsReboot = append(out.NeedsReboot, p.Unbooted()...)
+	out.NeedsReboot = append(out.NeedsReboot, unbooted(p.Host, p.System)...)
 	out.SameBootParts = p.Host.Running == p.ToRun()
 	out.WantedSpecialisation = p.Variant.Name
 	if p.InstallBootloader && goesOn {
@@ -39,7 +39,7 @@ func (p *Plan) DescribeReboot(out *report.Planned) {
 	out.Reboot = p.Reboot.Reason()
 	switch {
 	case p.Reboot.IsDue():
-		out.TrialBoot = p.describeTrial()
+		out.TrialBoot = p.Trial.Describe(p.At)
 		for _, step := range p.DuringReboot() {
 			out.DuringReboot = append(out.DuringReboot, steps.Planned{Name: step.Name, Part: steps.DuringReboot, State: steps.Runs, Why: step.Why, Command: steps.DescribeAction(step)})
 		}
@@ -103,8 +103,8 @@ func (p *Plan) movedSincePlan() message.Text {
 		return message.Of(fmt.Sprintf("it would roll back to %s (in the plan: %s)", cmp.Or(p.Destination.System, "no generation"), planned.Wanted))
 	case len(planned.Profiles) == 1 && p.Rollbacks.HasOtherTarget(planned.Profiles[0].Name, planned.Profiles[0].Wanted):
 		return message.Of("its profile " + planned.Profiles[0].Name + " would roll back to another generation than in the plan")
-	case planned.TrialBoot != nil && planned.TrialBoot.Protection == report.TrialFull && p.Trial.Unprotected != "":
-		return message.Of("the plan has a trial boot, but now " + p.unprotectedNote())
+	case planned.TrialBoot != nil && planned.TrialBoot.Protection == report.TrialFull && p.Trial.Obstacle.Exists():
+		return message.Of("the plan has a trial boot, but now " + p.Trial.Note())
 	// A host that is as wanted by now stays as it is, whoever changed it. So a plan that was applied
 	// in part can be applied again. It must be the same machine.
 	case p.IsUpToDate && (p.End == nil || p.End.Verdict.Good()) && planned.Now.MachineID == p.Host.MachineID:

@@ -45,9 +45,9 @@ var planRefusals = []refusal{
 	{check: (*Plan).missingSpecialisation},
 	{check: (*Plan).otherPlatform},
 	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.Supply })},
-	{check: (*Plan).needsReboot},
-	{check: (*Plan).unprotectedReboot},
-	{check: (*Plan).lacksBootRoom},
+	{check: func(p *Plan) *verdict.Decision { return p.Reboot.Refusal() }},
+	{check: func(p *Plan) *verdict.Decision { return p.Trial.Refusal() }},
+	{check: func(p *Plan) *verdict.Decision { return p.Entry.Refusal }},
 }
 
 // secretsCheck makes a row of a check that package secrets has made. Its notes count only if no earlier row has refused.
@@ -112,19 +112,6 @@ func (p *Plan) otherPlatform() *verdict.Decision {
 		return nil
 	}
 	return refuses(fmt.Sprintf("the system is for %s, but the host is %s", p.System.Platform, p.Host.Machine), cause.OtherPlatform)
-}
-
-// needsReboot refuses a system that the host can't switch to, and a specialisation that its base can't switch to after a reboot.
-func (p *Plan) needsReboot() *verdict.Decision {
-	unswitchable := p.Activates && p.unswitchable() != ""
-	why := verdict.Refusal(compatibility(p.System), compatibility(p.toActivate()), p.NoCheck)
-	switch {
-	case why != "" && (p.Reboot.IsDue() || unswitchable):
-		return refuses(fmt.Sprintf("the specialisation %q can only be started from the boot menu: in a switch from its base system, %s", p.Variant.Name, why), 0)
-	case unswitchable:
-		return refuses(p.unswitchable(), cause.NeedsReboot)
-	}
-	return nil
 }
 
 // Preamble is what a run has learned about a node before it turns to the host. Each text is empty if it doesn't apply.

@@ -286,7 +286,7 @@ func (r System) rebootNotes() message.Notes {
 	switch e, tried := last[Activated](r.Record); {
 	case r.has(activated):
 		if now.Running == p.ToRun() && now.NextBoot() == p.ToBoot() && r.Outcome().assessment().RebootHelps {
-			f.note(p.RebootAdvice(r.activation().Run.Host))
+			f.note(p.Reboot.Advice(r.activation().Run.Host.NeedsReboot))
 		}
 	case tried && !happened[UpgradeKept](r.Record):
 		ran, name := e.From, "the new system"
@@ -331,7 +331,7 @@ func (r System) EntryAccepts() bool { return r.has(activated) && r.activation().
 func (r System) EntryFollows() bool {
 	p := r.plan
 	stepsFollow := p.HasSteps() && len(p.Node.After) > 0 && !p.Policy.StepsFollowBootEntry
-	return r.Phase() == job.Switch && p.Takes(job.Finalize) && !stepsFollow && !r.Steps().reviewDue() && !p.Lockstep && !p.RereadsBootLayout()
+	return r.Phase() == job.Switch && p.Takes(job.Finalize) && !stepsFollow && !r.Steps().reviewDue() && !p.Lockstep && !p.Entry.RereadsLayout
 }
 
 // Looked is a reading of a host that may have rebooted or been switched meanwhile. Why is what came before it.

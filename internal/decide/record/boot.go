@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
@@ -31,12 +32,12 @@ func (run *Run) finalization(r *Record) verdict.Decision {
 func (run *Run) describeEntry(p *job.Plan, f *finding) {
 	before, after := p.Host.Loader, run.Host.Loader
 	// The plan can't know the loader of a system that the host builds.
-	isSurprise := before != "" && after != "" && before != after && !p.ChangesLoader()
+	isSurprise := before != "" && after != "" && before != after && !p.Entry.ChangesLoader
 	if isSurprise {
-		f.note(job.LoaderChanges)
+		f.note(boot.LoaderChanges)
 	}
 	f.detail = fmt.Sprint(message.BootsGeneration, run.Host.Generation)
-	if _, proven := run.Host.Boots(p.ToBoot()); !proven || isSurprise || p.ChangesLoader() {
+	if _, proven := run.Host.Boots(p.ToBoot()); !proven || isSurprise || p.Entry.ChangesLoader {
 		f.detail = fmt.Sprintf("made a boot entry for generation %d", run.Host.Generation)
 	}
 }
@@ -50,7 +51,7 @@ func (e Finalized) assess(r *Record) finding {
 		return f
 	}
 	f.note(e.replacedDefault(p))
-	if target := p.Destination.Generation; target > 0 && target != e.Host.Generation && !p.BootEntry().NewGeneration {
+	if target := p.Destination.Generation; target > 0 && target != e.Host.Generation && !p.Entry.Forecast.NewGeneration {
 		f.note(fmt.Sprintf("generation %d has the system of generation %d, because the boot loader may start only the newest", e.Host.Generation, target))
 	}
 	e.describeEntry(p, &f)

@@ -160,7 +160,7 @@ func (r *Record) Next() job.Phase {
 		switch {
 		case r.took(p), r.System().skipsRestart(p):
 		case p.Name == report.Review && !r.Steps().reviewDue():
-		case p == job.Tidy && len(r.plan.Surplus(r.Last().Generation)) == 0:
+		case p == job.Tidy && len(r.plan.Cleanup.Surplus(r.Last().Generation)) == 0:
 		default:
 			return p
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -86,7 +87,7 @@ func (r Outcome) trialNote() (notes []string) {
 
 // unanswered adds to the end of a deploy whose host has not come back from a trial boot what a power cycle does.
 // booting is the last reading of a host that has answered, but has not finished its boot; it may be nil.
-func (f finding) unanswered(t job.Trial, booting *host.Host) finding {
+func (f finding) unanswered(t boot.Trial, booting *host.Host) finding {
 	if booting != nil && slices.Contains(t.Systems(), booting.Booted) {
 		f.note("the host has left its trial boot, and was starting " + t.Reached(booting.Booted).Name() + " when it last answered")
 		return f

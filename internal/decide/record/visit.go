@@ -18,7 +18,7 @@ type Idle struct{}
 
 func (Idle) assess(r *Record) finding {
 	p := r.plan
-	if p.Secrets.Due || p.Stale.IsDue || p.InstallBootloader || len(p.Surplus(p.Host.Generation)) > 0 || slices.ContainsFunc(p.Foreseen(), func(s steps.Planned) bool { return s.State == steps.Runs }) {
+	if p.Secrets.Due || p.Stale.IsDue || p.InstallBootloader || len(p.Cleanup.Surplus(p.Host.Generation)) > 0 || slices.ContainsFunc(p.Foreseen(), func(s steps.Planned) bool { return s.State == steps.Runs }) {
 		return ends(verdict.Updated, "")
 	}
 	return ends(verdict.Unchanged, "")

@@ -66,17 +66,23 @@ func (f Forecast) Endangers(system string) bool {
 	return installer.Kind == SystemdBoot && !stays
 }
 
+// IsKnown reports whether the run could be predicted.
+func (f Forecast) IsKnown() bool { return f.Unknown == "" }
+
+// HasProblem reports whether something is known against starting the run.
+func (f Forecast) HasProblem() bool {
+	return f.IsKnown() && (f.Boots != f.Default || f.MissingSecret != "" || f.LacksRoom())
+}
+
 // Problem says why the run must not start; empty if nothing is known against it.
 func (f Forecast) Problem() string {
 	switch {
-	case f.Unknown != "":
+	case !f.HasProblem():
 		return ""
 	case f.Boots != f.Default:
 		return "the boot loader's configurationLimit would leave the default system out of the menu"
 	case f.MissingSecret != "":
 		return "the boot loader's installer needs the initrd secret " + f.MissingSecret + ", which is missing"
-	case !f.LacksRoom():
-		return ""
 	}
 	r, _ := f.Tightest()
 	what := "the kernel and initrd files need"

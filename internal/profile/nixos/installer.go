@@ -19,7 +19,7 @@ import (
 // install sets the system profile and runs the installer.
 func (s *System) install(ctx context.Context, r activate.Run) record.Run {
 	p := s.Record.Plan()
-	if !p.RereadsBootLayout() {
+	if !p.Entry.RereadsLayout {
 		return s.supervise(ctx, r)
 	}
 	run := bootmenu.Run{InstallerOf: cmp.Or(r.InstallerOf, r.Toplevel), Default: r.Toplevel}

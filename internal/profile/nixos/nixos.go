@@ -149,7 +149,7 @@ func (s *System) RemoveGenerations(ctx context.Context) {
 	if p.AcceptDegraded || !s.Record.Outcome().Accomplished() {
 		return
 	}
-	surplus := p.Surplus(before.Generation)
+	surplus := p.Cleanup.Surplus(before.Generation)
 	if s.Record.Add(record.Tidied{Run: s.DeleteGenerations(ctx, before, p.ToBoot(), surplus)}) {
 		now, err := s.Session.Read(ctx, session.Reading(probe.ObserveAll(p.ToBoot())))
 		s.Record.Add(record.Pruned{Surplus: surplus, Host: now, Failure: s.Fail(ctx, err)})
@@ -165,7 +165,7 @@ func (s *System) run(action activate.Action, on host.Host) activate.Run {
 		Attempts: p.Limits.LockAttempts, Interval: p.Limits.LockInterval, Silence: p.Limits.Silence, Window: p.Limits.Reconnect,
 		Settles: s.Guard.ID(), Lock: p.HoldID(s.ID),
 	}
-	r.NewGeneration = p.BootEntry().NewGeneration
+	r.NewGeneration = p.Entry.Forecast.NewGeneration
 	if p.SystemDue {
 		r.Change = p.SystemChange(s.ID).JSON()
 	}

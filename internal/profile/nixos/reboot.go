@@ -44,7 +44,7 @@ func (s *System) Reboot(ctx context.Context) {
 	if !s.Record.Add(record.AboutToReboot{Host: before, Jobs: s.RunningJobs(ctx)}) {
 		return
 	}
-	r := reboot{from: before, baseline: baseline, limit: p.RebootLimit(), into: []string{p.ToBoot()}, timer: p.Trial.Timer}
+	r := reboot{from: before, baseline: baseline, limit: p.Trial.WaitLimit(p.Limits.Reboot), into: []string{p.ToBoot()}, timer: p.Trial.Timer}
 	if p.Trial.On {
 		if !s.prepareTrial(ctx) {
 			return

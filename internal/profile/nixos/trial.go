@@ -8,7 +8,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/activate"
 	"github.com/deploy-ssh/deploy-ssh/internal/activate/trial"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/boot"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -42,7 +42,7 @@ func (s *System) trialBoot(toplevel string) trial.Boot {
 func (s *System) prepareTrial(ctx context.Context) bool {
 	p := s.Record.Plan()
 	s.Log.Meter(report.Reboot, "preparing the trial boot")
-	if p.OnLastResort() && !s.installLoader(ctx) { // staging removes the entries that the host depends on
+	if p.OldTrial == boot.OnLastResort && !s.installLoader(ctx) { // staging removes the entries that the host depends on
 		return false
 	}
 	boot := s.trialBoot(p.ToBoot())
@@ -77,7 +77,7 @@ func (s *System) installLoader(ctx context.Context) bool {
 }
 
 // setDefault makes a fallback the default entry of the new system's boot loader.
-func (s *System) setDefault(ctx context.Context, f job.Fallback) record.Run {
+func (s *System) setDefault(ctx context.Context, f boot.Fallback) record.Run {
 	r := s.run(activate.Boot, s.Record.Last())
 	r.ID, r.Toplevel, r.Base, r.Generation, r.InstallerOf = NewID(), f.System, f.System, f.Generation, s.Record.Plan().ToBoot()
 	r.Stamp, r.NoCheck = "", true // that system keeps the record of the deploy that brought it
