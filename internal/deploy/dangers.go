@@ -45,6 +45,7 @@ func (w *Worker) warnOfDangers(ctx context.Context) {
 		return
 	}
 	w.announceUpgrades(ctx, time.Until(deadline))
+	w.warnOfSameUnits(ctx)
 	if !due {
 		return
 	}

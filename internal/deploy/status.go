@@ -19,7 +19,6 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/session"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps/drift"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/diagnosis"
 )
 
@@ -93,16 +92,16 @@ func (w Visit) examine(ctx context.Context, r *status.Readings, node nodemap.Nod
 	}
 }
 
-// findEdits compares some units of two systems. It makes no new connection.
+// findEdits finds the systems that have last changed some units. It makes no new connection.
 func (w Visit) findEdits(ctx context.Context, s status.Suspicion) status.Edits {
 	ctx, cancel := context.WithTimeout(ctx, historyLimit)
 	defer cancel()
-	systems, err := w.readSystems(ctx, reading{limit: historyLimit, asksHost: true, copied: true}, s.Old, s.New)
-	if err != nil {
-		return status.Edits{Failure: err.Error()}
+	var systems map[string]*system.System
+	read := func(toplevels ...string) (err error) {
+		systems, err = w.readSystems(ctx, reading{limit: historyLimit, asksHost: true, copied: true}, toplevels...)
+		return err
 	}
-	isEdited := func(unit string) bool { return system.Edits(systems[s.Old], systems[s.New], unit) }
-	return status.Edits{Units: lists.Filter(s.Units, isEdited)}
+	return s.Search(read, func(before, after, unit string) bool { return system.Edits(systems[before], systems[after], unit) })
 }
 
 // withoutUnreadSecrets leaves out what can't be compared without the secrets.

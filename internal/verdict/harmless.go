@@ -59,9 +59,10 @@ func startedWell(h host.Host) []string {
 	return lists.Without(h.Units.Names(func(u host.Unit) bool { return u.Started && !u.Skipped }), h.FailedUnits)
 }
 
-// WorkAgain is a note about the failing units that an activation has repaired; empty if there are none.
-func WorkAgain(before, after host.Host) string {
-	return named("failed before this deploy, and working again: ", lists.Intersect(startedWell(after), before.Failing()))
+// WorkAgain is a note about the failing units that an activation has repaired; empty if there are none. It leaves out the
+// doubtful ones, which have only been started again.
+func WorkAgain(before, after host.Host, doubtful ...string) string {
+	return named("failed before this deploy, and working again: ", lists.Without(lists.Intersect(startedWell(after), before.Failing()), doubtful))
 }
 
 // byTemplate replaces instances by a pattern for their template, because one port scan can leave hundreds.

@@ -10,7 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/tests/scenario/rigworld"
 )
 
-// In version 3, shop.service dies when /run/night appears. vault.service is never restarted, and so keeps the library of its first start.
+// In versions 3 and 30, shop.service dies when /run/night appears. vault.service is never restarted, and so keeps the library of its first start.
 const incidentFlake = `{
   outputs = { self }:
     let
@@ -21,7 +21,7 @@ const incidentFlake = `{
         args = [ "-c" "mkdir -p $out/lib; cp /usr/lib/*/libz.so.1 $out/lib/libleaky.so" ];
       };
       service = text: { wantedBy = [ "multi-user.target" ]; text = "[Service]\n${text}\n"; };
-      shop = if version == "3" then "until [ -e /run/night ]; do sleep 0.2; done; exit 2" else "exec sleep infinity";
+      shop = if version == "3" || version == "30" then "until [ -e /run/night ]; do sleep 0.2; done; exit 2" else "exec sleep infinity";
     in {
       first = toplevels.mkToplevel { name = "first"; };
       nodes.defaults.deploy.settleTime = "0s";
@@ -44,23 +44,30 @@ func TestAnIncident(t *testing.T) {
 	flake := strings.Replace(incidentFlake, "PLATFORM", nixtest.Platform(), 1)
 	r, _ := rigworld.Start(t, rig.Config{Targets: []rig.Target{rigworld.Target("web", 22)}}, flake)
 	deployer, web := rigworld.Script(t, r.Deployer, rigworld.Flake), rigworld.Script(t, r.Host("web"), "/")
-	commit := func(version string) { deployer(0, "printf "+version+" >version; git add .; git commit -qm "+version) }
+	commit := func(version string) { deployer(0, "printf "+version+" >version; git add .; git commit -qm v"+version) }
 	deployer(0, "git init -q; git config user.name Ann; git config user.email ann@example.org")
-	for _, version := range []string{"2", "3"} {
+	for _, version := range []string{"2", "3", "30"} {
 		commit(version)
-		deployer(0, "deploy-ssh apply --no-steps")
+		deployer(0, "CI=true CI_JOB_URL=https://ci.example.org/"+version+" deploy-ssh apply --no-steps")
 	}
 	web(0, "touch /run/night; await 'systemctl is-failed -q shop'")
 	deployer(0, "rm -r /root/.local/state/deploy-ssh/run-*; git config user.name Bob")
 
-	deployer(7, "deploy-ssh status", `the last deploy changed shop.service: revision \w{8}, by Ann`, "deploy-ssh rollback web --to 2")
-	deployer(0, "deploy-ssh facts package name=libleaky", `system: 3\.0\.3\n`, `units: 3\.0\.2 in vault.service \(not installed\)\n`)
+	deployer(7, "deploy-ssh status", `an earlier deploy last changed shop.service: revision \w{8}, by Ann`, "also undoes 1 later deploy", `deploy-ssh rollback web --to \w{8}\n`)
+	deployer(0, "deploy-ssh facts package name=libleaky", `system: 3\.0\.30\n`, `units: 3\.0\.2 in vault.service \(not installed\)\n`)
+	deployer(0, "deploy-ssh facts package", `vault.service uses libleaky 3\.0\.2 \(now 3\.0\.30\)\n`, "deploy-ssh exec web .*systemctl restart vault.service\n")
+	deployer(0, `eval "$(deploy-ssh facts package | sed -n 's/^ *restart  *//p')"; deploy-ssh facts package`, "no service uses a replaced package")
+	deployer(0, "deploy-ssh facts package -v", "1 node answered in full")
+	web(0, "rm /run/night")
+	deployer(0, "deploy-ssh rollback web >/root/back 2>&1; cat /root/back; ! grep -q 'working again' /root/back", "has the same shop.service that has failed")
 	deployer(0, "deploy-ssh rollback web --to 2", `deploy-ssh freeze web --reason 'rolled back from \w{8}'`)
 	deployer(0, `deploy-ssh freeze web --reason 'orders get "lost" $(id)'`, "web: frozen by Bob")
 	commit("4")
 	deployer(1, "deploy-ssh apply --overwrite --no-steps", `frozen by Bob .*: orders get "lost" \$\(id\)`, "deploy-ssh freeze web --lift")
 	deployer(0, "deploy-ssh freeze --lift web", "lifted the freeze")
-	deployer(0, "deploy-ssh history --hosts", `Bob +back to \w{8} +rolled back: web\n.* Ann +\w{8} +switched: web\n.* Ann +\w{8} +switched: web\n`)
+	deployer(0, "deploy-ssh history --hosts", `Bob +lift +lifted: web\n.* Bob +freeze +frozen: web\n +"orders get "lost" \$\(id\)"\n.* Bob +back to \w{8} +rolled back: web\n +"v2"\n`,
+		`Ann \(CI\) +\w{8} +switched: web\n +"v3"\n`)
+	deployer(0, "deploy-ssh history --hosts --json", `"ci":true,"link":"https://ci.example.org/30"`)
 	if !tooltest.IsWeekly(t) {
 		return
 	}
@@ -81,7 +88,7 @@ func TestAnIncident(t *testing.T) {
 	web(0, "echo damaged >/nix/var/deploy-ssh-freeze")
 	deployer(1, "deploy-ssh boot web", "can't be read")
 	deployer(0, "deploy-ssh freeze --lift web; deploy-ssh apply")
-	deployer(0, "deploy-ssh history --hosts", `Bob +\w{8} +switched: web\n.* Bob +back to`)
+	deployer(0, "deploy-ssh history --hosts", `Bob +\w{8} +switched: web\n +"v4"\n.* Bob +lift .*\n.* freeze +frozen: web\n +"late"`)
 
 	deployer(0, "deploy-ssh freeze web; deploy-ssh apply", "unchanged", "frozen by Bob")
 	deployer(0, "git checkout -q HEAD~2")

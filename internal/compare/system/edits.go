@@ -12,6 +12,12 @@ func Edits(before, after *System, unit string) bool {
 	return !slices.Equal(before.definition(unit), after.definition(unit))
 }
 
+// Keeps reports whether two systems both have a unit, and define it in the same way.
+func Keeps(before, after *System, unit string) bool {
+	isDefined := slices.ContainsFunc(after.definition(unit), func(line string) bool { return line != "" })
+	return isDefined && !Edits(before, after, unit)
+}
+
 // definition has the lines of all that the system says about a unit, sorted.
 func (s *System) definition(unit string) []string {
 	text := s.Units.Text(unit)

@@ -20,5 +20,8 @@ func TestEdits(t *testing.T) {
 		if got := Edits(tt.source.read(t, "$1"), tt.source.read(t, "$2"), tt.unit); got != tt.want {
 			t.Errorf("%s: got %t", name, got)
 		}
+		if got := Keeps(tt.source.read(t, "$1"), tt.source.read(t, "$2"), tt.unit); got != (!tt.want && tt.unit == "shop.service") {
+			t.Errorf("%s: it is kept: %t", name, got)
+		}
 	}
 }

@@ -28,6 +28,8 @@ type Case struct {
 	// Left says that the host no longer runs its last good system. Back is the generation of that system; 0 if unknown.
 	Left bool
 	Back int
+	// BackCommit, if not empty, names that system in place of its generation.
+	BackCommit string
 	// OldSecrets says that the host has kept secrets to which that generation can return, although it runs.
 	OldSecrets bool
 	// Secrets are those that the deploy has placed, if it has left the system alone.

@@ -271,7 +271,7 @@ func goBack(c Case) report.Command {
 	case !c.Left:
 		return report.Command{}
 	}
-	more := []string{"--to", strconv.Itoa(c.Back)}
+	more := []string{"--to", cmp.Or(c.BackCommit, strconv.Itoa(c.Back))}
 	switch {
 	case c.BackTo == nil:
 	case *c.BackTo == "":

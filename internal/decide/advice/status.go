@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -35,6 +36,30 @@ type Broken struct {
 	RollbackDowngrades bool
 	// Frozen says that the host would refuse a deploy.
 	Frozen bool
+	// BeforeEdit is set if the only reason for the rollback is that a unit has failed soon after a deploy changed it.
+	BeforeEdit *BeforeEdit
+}
+
+// BeforeEdit describes the rollback to before the deploy that has last changed a failed unit.
+type BeforeEdit struct {
+	// Commit names its target; empty if only the generation does.
+	Commit string
+	// LaterDeploys is how many deploys have followed that one.
+	LaterDeploys int
+	// Refusals are the dangers that would refuse the rollback. It isn't offered then.
+	Refusals []danger.Danger
+}
+
+// explain says what the rollback undoes if it is offered, or else why it would be refused.
+func (e *BeforeEdit) explain(isOffered bool) string {
+	switch {
+	case e == nil:
+	case len(e.Refusals) > 0:
+		return "A rollback to before that deploy would be refused, because " + e.Refusals[0].Text + "."
+	case isOffered && e.LaterDeploys > 0:
+		return "The rollback to before that deploy also undoes " + report.Counted(e.LaterDeploys, "later deploy") + "."
+	}
+	return ""
 }
 
 // Rejected is what the flake still has although the host has rolled back from it.
@@ -90,6 +115,9 @@ func ForBroken(c Case, b Broken) Advice {
 	if target.System != "" && !target.Unconfirmed {
 		c.Offer(target)
 	}
+	if b.BeforeEdit != nil && target == b.Rollback {
+		c.BackCommit = b.BeforeEdit.Commit
+	}
 
 	r := b.remedy(c)
 	a := Advice{Next: r.next}
@@ -104,6 +132,7 @@ func ForBroken(c Case, b Broken) Advice {
 	if len(b.Failed) > 0 && len(b.Downgraded) > 0 && !b.failsAfterDowngrade() {
 		a.Next = sentences(a.Next, newerData)
 	}
+	a.Next = sentences(a.Next, b.BeforeEdit.explain(c.Left))
 	if b.RollbackDowngrades && len(c.Losses) == 0 && slices.Contains(a.Commands, goBack(c)) {
 		a.Next = sentences(a.Next, MindTheData)
 	}
@@ -128,8 +157,9 @@ func ForBroken(c Case, b Broken) Advice {
 
 // target is the rollback that would help; it has no system if there is none.
 func (b Broken) target() verdict.Rollback {
+	isRefused := b.BeforeEdit != nil && len(b.BeforeEdit.Refusals) > 0
 	switch {
-	case b.Rollback.System != "" && !b.failsAfterDowngrade():
+	case b.Rollback.System != "" && !isRefused && !b.failsAfterDowngrade():
 		return b.Rollback
 	case b.MayNotBoot && b.History != nil && b.History.Rollback.Rule == verdict.KeepsRunning:
 		return verdict.Rollback{Destination: b.History.Rollback}

@@ -271,7 +271,7 @@ func (e Activated) assess(r *Record) finding {
 		}
 		return r.System().specialising(f)
 	}
-	f.note(verdict.WorkAgain(e.From, e.Run.Host))
+	f.note(verdict.WorkAgain(e.From, e.Run.Host, lastOrZero[SameUnits](r)...))
 	f.note(d.Notes...)
 	if f.marks, f.detail = activated, message.Activated; p.Variant.Name != "" {
 		f.detail = fmt.Sprintf("activated the specialisation %q; a reboot starts the base system", p.Variant.Name)

@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +36,7 @@ func TestTheDeployBehindAFailedUnit(t *testing.T) {
 		{"it had failed before", fails(app), failedAfter(-time.Minute), true, true, false},
 		{"at an unknown time", fails(app), "failed-at app.service \n", true, true, false},
 		{"the deploy has not changed it", fails(app), soon, false, false, false},
+		{"it is a timer's job", all(fails(app), units(host.Unit{Name: app, TimerJob: true})), soon, true, true, false},
 		{"it is ignored", all(fails(app), ignored), soon, true, false, false},
 		{"it keeps crashing", crashes(app), soon + "looping app.service\n", true, true, true},
 		{"it did so before the deploy", crashes(app), soon + "looping app.service\ncrashed-before app.service\n", true, true, false},
@@ -46,10 +48,10 @@ func TestTheDeployBehindAFailedUnit(t *testing.T) {
 	} {
 		r := readingsOf(all(byCarol, tt.host)).WithTrouble(tt.trouble, strings.TrimSpace)
 		if s := r.Suspicion(); len(s.Units) > 0 && tt.edited {
-			if s.Old != oldSystem || s.New != newSystem {
+			if !slices.Equal(s.Systems, []string{newSystem, oldSystem}) {
 				t.Errorf("%s: it compares %+v", tt.name, s)
 			}
-			r = r.WithEdits(Edits{Units: s.Units})
+			r = r.WithEdits(Edits{LastIn: map[string]int{app: 0}})
 		}
 		got := text(Judge(r, call))
 		if strings.Contains(got, named) != tt.names || strings.Contains(got, rollback) != tt.suggest {
@@ -70,7 +72,7 @@ func TestTheLastDeployIsComparedWithTheSystemThatItReplaced(t *testing.T) {
 		"the deploy is a retry": all(found(failed), found(newSystem)),
 		"it was deployed twice": all(found(oldest), found(failed)),
 	} {
-		if got := readingsOf(all(byCarol, fails(app), history)).Suspicion(); got.Old != failed {
+		if got := readingsOf(all(byCarol, fails(app), history)).Suspicion(); got.Systems[1] != failed {
 			t.Errorf("%s: it compares %+v", name, got)
 		}
 	}
@@ -104,6 +106,6 @@ func TestWhatColleaguesHaveDone(t *testing.T) {
 		{"a freeze", frozen, report.Fine, []string{"^fine: frozen by Carol", ": slow$"}},
 		{"an unfinished deploy", all(bootsOld, tried, unproven), report.Broken, []string{deploy}},
 		{"no deploy is offered to a frozen host", all(bootsOld, tried, unproven, frozen), report.Broken, []string{rollback, "!" + deploy}},
-		{"the systems can't be compared", all(fails(app), func(r *Readings, _ *host.Host) { r.Edits.Failure = "no answer" }), report.Broken, []string{"note: could not find out whether"}},
+		{"the systems can't be compared", all(fails(app), func(r *Readings, _ *host.Host) { r.Edits.Failure = "no answer" }), report.Broken, []string{"note: could not find out which"}},
 	})
 }

@@ -62,6 +62,7 @@ func (r Readings) broken(s *report.Status) advice.Broken {
 		MayNotBoot:         r.mayNotBoot(),
 		WantsDefault:       s.Wanted == h.Profile,
 		PendingKernel:      verdict.HasKernelParts(h.RebootPending),
+		BeforeEdit:         r.beforeEdit(),
 		Frozen:             h.Freeze != nil,
 		RollbackDowngrades: len(r.Downgrades.ByRollback) > 0,
 	}

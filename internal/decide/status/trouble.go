@@ -75,19 +75,18 @@ func (r Readings) WithTrouble(answer string, hide func(string) string) Readings 
 	if loops := lists.Intersect(slices.Concat(a.Failed, a.Crashing), said["never-steady"]); len(loops) > 0 && a.History != nil {
 		a.Blamed = append(a.Blamed, loops...)
 		a.StillFails = true
-		a = withRollback(a, h)
+		if mayAddRollback(a) {
+			a.Rollback = verdict.RollbackTo(h, a.History.Before(h.BaseOf(h.Running)))
+		}
 	}
 	p.Assessment = a
 	r.Plan = &p
 	return r
 }
 
-// withRollback adds the rollback of the running system, unless the host has a better one, or it would lead further away from the data.
-func withRollback(a verdict.Assessment, h host.Host) verdict.Assessment {
-	if a.Rollback.System == "" && len(a.FailedDowngrades)+len(a.Downgraded) == 0 {
-		a.Rollback = verdict.RollbackTo(h, a.History.Before(h.BaseOf(h.Running)))
-	}
-	return a
+// mayAddRollback is false if the host already has a better rollback, or if one would lead further away from the data.
+func mayAddRollback(a verdict.Assessment) bool {
+	return a.Rollback.System == "" && len(a.FailedDowngrades)+len(a.Downgraded) == 0
 }
 
 // parseTimes reads lines "UNIT @SECONDS".
