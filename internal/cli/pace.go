@@ -10,13 +10,15 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
+	planscreen "github.com/deploy-ssh/deploy-ssh/internal/screen/plan"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 // This file has what we tell people about the pace of a rollout.
 
-// describeRollout says who goes first, how many go at once, and what a failure does. It is empty if only one node changes.
+// describeRollout says who goes first and how many go at once, unless the plan has shown that, and what a failure does. It is empty
+// if only one node changes.
 func describeRollout(p rollout.Policy, budget rollout.Budget, plan []report.Planned, changing []string) string {
 	if len(changing) < 2 {
 		return ""
@@ -57,12 +59,18 @@ func describeRollout(p rollout.Policy, budget rollout.Budget, plan []report.Plan
 	if len(budget) > 0 {
 		parts = append(parts, "replicas take turns ("+budget.String()+")")
 	}
+	if planscreen.ShowsOrder(plan) {
+		parts = nil
+	}
 	switch {
 	case len(rest) < 2 || p.AtOnce() >= len(rest):
 	case p.MaxFailures.Given:
 		parts = append(parts, "stops after more than "+p.MaxFailures.String()+" failed")
 	default:
 		parts = append(parts, "a failure doesn't stop the rest")
+	}
+	if len(parts) == 0 {
+		return ""
 	}
 	return "Rollout: " + strings.Join(parts, "; ") + "."
 }

@@ -28,6 +28,8 @@ type Replicas struct {
 	Nodes []nodemap.Node
 	// Unusable names those that have none of [Fleet.Identities], because their SSH settings don't work here.
 	Unusable []string
+	// Named are those that the operator has selected by name, which a rollback doesn't spare.
+	Named []string
 }
 
 // progress is how far this run has got with a replica.
@@ -45,6 +47,8 @@ const (
 // replica is what a run knows about one of [Replicas.Nodes].
 type replica struct {
 	node nodemap.Node
+	// isSelected says that it is a node of the run.
+	isSelected bool
 
 	// inUse has a token during a reading. reader is nil before the first, and readerSince says when it was made.
 	inUse       chan struct{}
@@ -53,15 +57,26 @@ type replica struct {
 
 	// [ledger.mu] guards the rest.
 	progress progress
+	// isPending says that its turn is still to come.
+	isPending bool
 	// deployID is that of this run's deploy of the node, until that has ended. changedAt is when it ended, if it changed the host.
 	deployID  string
 	changedAt time.Time
 	// reading is the last one, and readAt when it began.
 	reading rollout.Reading
 	readAt  time.Time
-	// isHarmed is that of [rollout.Replica].
-	isHarmed bool
+	harm    harm
 }
+
+// harm is what a failure of this run may have done to a replica.
+type harm int
+
+const (
+	unharmed harm = iota
+	// suspected harm counts while the host is unavailable, and proven harm until the run ends.
+	suspected
+	proven
+)
 
 // ledger has the replicas of a run. Any goroutine may use it.
 type ledger struct {
@@ -71,18 +86,22 @@ type ledger struct {
 	byName   map[string]*replica
 	// mayCopy is false in a plan, which sends nothing to a host, and in a rollback, which must be quick.
 	mayCopy bool
+	// inRollback is that of [rollout.Replica].
+	inRollback bool
 
 	mu sync.Mutex
 	// ended is closed and replaced when a replica's turn ends.
 	ended chan struct{}
 }
 
-// newLedger returns nil unless the run has limits. A plan passes no tasks.
+// newLedger returns nil unless the run has limits.
 func (f *Fleet) newLedger(tasks []*task) *ledger {
 	if f.Replicas == nil {
 		return nil
 	}
-	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, mayCopy: len(tasks) > 0 && f.policy().Supplies, ended: make(chan struct{})}
+	l := &ledger{fleet: f, budget: f.Replicas.Budget, byName: map[string]*replica{}, ended: make(chan struct{})}
+	l.mayCopy = f.policy().Supplies
+	l.inRollback = !f.policy().ReadsReplicas
 	for _, node := range f.Replicas.Nodes {
 		l.byName[node.Name] = &replica{node: node, inUse: make(chan struct{}, 1)}
 		l.replicas = append(l.replicas, l.byName[node.Name])
@@ -90,6 +109,7 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 	for _, t := range tasks {
 		if rep := l.byName[t.job.Node.Name]; rep != nil {
 			rep.deployID = t.ID
+			rep.isSelected, rep.isPending = true, true
 		}
 	}
 	return l
@@ -98,9 +118,13 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 // snapshot describes the replicas for a decision. Those that have got as far as from count as changing. The caller holds [ledger.mu].
 func (l *ledger) snapshot(from progress) []rollout.Replica {
 	return lists.Map(l.replicas, func(rep *replica) rollout.Replica {
-		described := rollout.Replica{Name: rep.node.Name, Tags: rep.node.Tags, Changing: rep.progress >= from, IsHarmed: rep.isHarmed}
-		if l.fleet.policy().ReadsReplicas { // no reading may keep a host on a bad system
-			described.Reading = rep.reading
+		described := rollout.Replica{
+			Name: rep.node.Name, Tags: rep.node.Tags, Awaits: rep.node.Awaits, Reading: rep.reading, InRollback: l.inRollback,
+			IsPending: rep.isPending || rep.progress == starting, Changing: rep.progress >= from,
+			IsHarmed: rep.harm == proven || (rep.harm == suspected && rep.reading.State != rollout.Available),
+		}
+		if l.inRollback && !rep.changedAt.IsZero() { // a rollback that has failed may have left no record
+			described.IsRolledBack = true
 		}
 		return described
 	})
@@ -112,6 +136,8 @@ type freshness struct {
 	since time.Time
 	// sparesSilent accepts an older reading of a host that gave no answer, because each try takes a whole timeout.
 	sparesSilent bool
+	// evenInRollback makes a rollback go by since, too. Otherwise it reads a host once, and again after changing it.
+	evenInRollback bool
 }
 
 // isOutdated reports whether a replica must be read again. The caller holds [ledger.mu].
@@ -122,21 +148,25 @@ func (l *ledger) isOutdated(rep *replica, wanted freshness) bool {
 }
 
 // decide reads the peers of some nodes as far as needed, and calls decision with all replicas. No turn begins or ends during that
-// call. Replicas that have got as far as from count as changing, and aren't read. A rollback reads none here.
+// call. Replicas that have got as far as from count as changing, and aren't read.
 func (l *ledger) decide(ctx context.Context, nodes []string, from progress, wanted freshness, decision func([]rollout.Replica)) {
+	if l.inRollback && !wanted.evenInRollback {
+		wanted = freshness{}
+	}
 	for {
 		l.mu.Lock()
 		all := l.snapshot(from)
-		var due []*replica
+		peers := map[string]bool{}
 		for _, node := range nodes {
 			for _, peer := range l.budget.Peers(node, all) {
-				rep := l.byName[peer]
-				if rep.progress < from && l.isOutdated(rep, wanted) && !slices.Contains(due, rep) {
-					due = append(due, rep)
-				}
+				peers[peer] = true
 			}
 		}
-		if len(due) == 0 || !l.fleet.policy().ReadsReplicas {
+		due := lists.Filter(l.replicas, func(rep *replica) bool {
+			matters := peers[rep.node.Name] || (l.inRollback && rep.isSelected) // for its order
+			return matters && rep.progress < from && l.isOutdated(rep, wanted)
+		})
+		if len(due) == 0 {
 			defer l.mu.Unlock()
 			decision(all)
 			return
@@ -146,40 +176,46 @@ func (l *ledger) decide(ctx context.Context, nodes []string, from progress, want
 	}
 }
 
-// ask returns what keeps a node from going on to a stage. If nothing does and takesRoom is set, the node has reached that stage.
-func (l *ledger) ask(ctx context.Context, node string, stage progress, wanted freshness, takesRoom bool) (obstacles rollout.Obstacles) {
-	if obstacles = l.ownObstacles(node, stage); obstacles != nil {
-		return obstacles
+// ask returns what judge says about a node that wants to go on to a stage. If the node takes room, it has reached that stage.
+func (l *ledger) ask(ctx context.Context, node string, stage progress, wanted freshness, judge func([]rollout.Replica) rollout.Standing) (standing rollout.Standing) {
+	if obstacles := l.ownObstacles(node, stage); obstacles != nil {
+		return rollout.Standing{Obstacles: obstacles}
 	}
 	l.decide(ctx, []string{node}, stage, wanted, func(all []rollout.Replica) {
-		obstacles = l.budget.Obstacles(node, all)
-		if rep := l.byName[node]; obstacles == nil && takesRoom && rep != nil {
+		standing = judge(all)
+		if rep := l.byName[node]; standing.TakesRoom && rep != nil {
 			rep.progress = max(rep.progress, stage)
 		}
 	})
-	return obstacles
+	return standing
 }
 
-// brokenFirst orders the nodes of a rollback, which no reading holds back: a healthy replica should serve until the broken ones are
-// repaired. It reads each replica among them once.
-func (l *ledger) brokenFirst(ctx context.Context, waiting []*task) []*task {
-	var replicas []*replica
-	for _, t := range waiting {
-		if rep := l.byName[t.job.Node.Name]; rep != nil && t.foregone == nil {
-			replicas = append(replicas, rep)
-		}
-	}
-	if len(replicas) < 2 {
+// brokenFirst orders the nodes of a rollback: a healthy replica should serve until the broken ones are repaired.
+func (l *ledger) brokenFirst(ctx context.Context, waiting []*task) (ordered []*task) {
+	if len(waiting) < 2 {
 		return waiting
 	}
-	sideBySide(replicas, visitsAtOnce, func(rep *replica) { l.read(ctx, rep, freshness{}) })
+	l.decide(ctx, nil, starting, freshness{}, func(all []rollout.Replica) {
+		ordered = rollout.BrokenFirst(waiting, func(t *task) string { return t.job.Node.Name }, all)
+	})
+	return ordered
+}
+
+// known describes the replicas by their last readings.
+func (l *ledger) known() []rollout.Replica {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	isBroken := func(t *task) bool {
-		rep := l.byName[t.job.Node.Name]
-		return rep != nil && rep.reading.State == rollout.Down
+	return l.snapshot(changing)
+}
+
+// begin notes that a node's turn has come.
+func (l *ledger) begin(node string) {
+	if l == nil || l.byName[node] == nil {
+		return
 	}
-	return slices.Concat(lists.Filter(waiting, isBroken), slices.DeleteFunc(slices.Clone(waiting), isBroken))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.byName[node].isPending = false
 }
 
 // ownObstacles returns the limits that this run's own deploys use up. No reading could make room then.
@@ -188,7 +224,7 @@ func (l *ledger) ownObstacles(node string, from progress) rollout.Obstacles {
 	defer l.mu.Unlock()
 	all := l.snapshot(from)
 	for i := range all {
-		all[i].Reading = rollout.Reading{}
+		all[i].Reading, all[i].IsHarmed = rollout.Reading{}, false
 	}
 	return l.budget.Obstacles(node, all)
 }
@@ -209,21 +245,32 @@ func (l *ledger) end(result report.Result) {
 	defer l.mu.Unlock()
 	rep := l.byName[result.Node]
 	if rep.progress == changing {
-		rep.isHarmed = rep.isHarmed || hasHarmed(result, rep.reading)
+		rep.harm = max(rep.harm, harmOf(result, rep.reading))
 		rep.changedAt, rep.reading = time.Now(), rollout.Reading{}
 	}
-	rep.progress, rep.deployID, rep.readAt = atRest, "", time.Time{}
+	if !l.inRollback || !rep.reading.IsSilent { // a rollback doesn't wait for a dead host twice
+		rep.readAt = time.Time{}
+	}
+	rep.progress, rep.isPending, rep.deployID = atRest, false, ""
 	close(l.ended)
 	l.ended = make(chan struct{})
 }
 
-// hasHarmed reports whether a deploy may have left its host worse than the reading before it. One that has failed by a check which
+// harmOf says whether a deploy has left its host worse than the reading before it. One that has failed by a check which
 // failed before has only not repaired the host.
-func hasHarmed(result report.Result, before rollout.Reading) bool {
+func harmOf(result report.Result, before rollout.Reading) harm {
 	isOldFailure := func(step steps.Taken) bool {
 		return step.State == steps.Failed && slices.Contains(before.FailingChecks, step.Name)
 	}
-	return !result.Verdict.Good() && result.HostChanged != verdict.No && !slices.ContainsFunc(result.Steps, isOldFailure)
+	isRefusal := result.Verdict.Row().HostChanged == verdict.No // though a step or a secret before it may have changed the host
+	blamesNoService := slices.Contains([]verdict.Verdict{verdict.Unfinalized, verdict.NotRebooted, verdict.Superseded}, result.Verdict)
+	switch {
+	case result.Verdict.Good(), result.HostChanged == verdict.No, slices.ContainsFunc(result.Steps, isOldFailure):
+		return unharmed
+	case isRefusal, blamesNoService:
+		return suspected
+	}
+	return proven
 }
 
 // blame notes that the watch has found a late failure of a node.
@@ -234,7 +281,7 @@ func (l *ledger) blame(node string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rep := l.byName[node]
-	rep.isHarmed, rep.readAt = true, time.Time{}
+	rep.harm, rep.readAt = proven, time.Time{}
 }
 
 // blindSpots warns of the checks that the last readings of a node's peers have left out.
@@ -253,6 +300,11 @@ func (l *ledger) read(ctx context.Context, rep *replica, wanted freshness) {
 	l.mu.Unlock()
 	if !isDue {
 		return
+	}
+	if l.inRollback && !rep.isSelected { // an outage is no time to wait for a host that stays as it is
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, targetWait)
+		defer cancel()
 	}
 	began := time.Now()
 	if rep.reader == nil || rep.readerSince.Before(changedAt) { // our reboot may have left a connection that never answers

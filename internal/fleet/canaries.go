@@ -14,11 +14,7 @@ import (
 // This file cuts a run into waves. Only a node's result shows whether it has tested the change, so the first nodes go as
 // canaries until enough of them have.
 
-// canaryCount has the canaries that have got a new system or profile, and those that have got only secrets or steps.
-// The latter test nothing for a node whose system changes.
-type canaryCount struct{ switched, updated int }
-
-func (r *Run) missingCanaries() int { return max(0, r.fleet.Rollout.Canary-r.tested.switched) }
+func (r *Run) missingCanaries() int { return r.tested.Missing(r.fleet.Rollout) }
 
 // canaries are the nodes whose failure stops the rollout.
 func (r *Run) canaries() []*task {
@@ -28,30 +24,20 @@ func (r *Run) canaries() []*task {
 // nextWave returns the wave after the current one, and marks its canaries.
 func (r *Run) nextWave(ctx context.Context) rollout.Wave {
 	policy, from := r.fleet.Rollout, r.current.To
-	batch := policy.NextWave(from, len(r.counted), 0)
-	if r.missingCanaries() == 0 || r.stopReason(ctx) != "" {
-		return batch
+	if r.stopReason(ctx) != "" {
+		return policy.NextWave(from, len(r.counted), 0)
 	}
-	if from > 0 && !r.lockstep() { // many more hosts may be up to date
-		for _, t := range r.counted[from:min(from+probesAhead, len(r.counted))] {
+	if r.missingCanaries() > 0 && from > 0 && !r.lockstep() { // many more hosts may be up to date
+		for _, t := range r.counted[from:min(from+rollout.MostSought, len(r.counted))] {
 			if t.foregone == nil && !t.isSought {
 				t.isSought = true
 				r.closing.Go(func() { r.fleet.probe(t) })
 			}
 		}
 	}
-	if r.tested.updated >= policy.Canary {
-		to := from
-		for to < batch.To && r.counted[to].keepsItsSystem() {
-			to++
-		}
-		if to > from {
-			return rollout.Wave{From: from, To: to}
-		}
-	}
-	wave := policy.NextWave(from, len(r.counted), r.missingCanaries())
+	wave, areCanaries := r.tested.NextWave(policy, from, len(r.counted), func(place int) bool { return r.counted[place].keepsItsSystem() })
 	for _, t := range r.counted[wave.From:wave.To] {
-		t.isCanary = true
+		t.isCanary = areCanaries
 	}
 	return wave
 }
@@ -72,17 +58,24 @@ func (r *Run) countCanaries(wave []*task) (pauses bool) {
 		return r.missingCanaries() == 0 || policy.Batch > 0
 	}
 	for _, t := range wave {
-		switch v := t.result.Verdict; {
-		case t.isRepair:
-		case t.watcher != nil && t.watcher.ResumesRevision(), v == verdict.Updated && t.job.Goal == job.GoalSecrets:
-			r.tested.switched++
-		case v == verdict.Updated && !r.lockstep(): // a lockstep has no early probes that could tell the other nodes apart
-			r.tested.updated++
-		case v != verdict.Unchanged && v.Good():
-			r.tested.switched++
-		}
+		r.tested.Count(policy, t.effectAsCanary())
 	}
-	return r.missingCanaries() == 0 || (before.updated < policy.Canary && r.tested.updated >= policy.Canary)
+	return r.missingCanaries() == 0 || (!before.HaveTestedUpdates(policy) && r.tested.HaveTestedUpdates(policy))
+}
+
+// effectAsCanary says what a node that has ended has tested.
+func (t *task) effectAsCanary() rollout.Effect {
+	switch v := t.result.Verdict; {
+	case t.isRepair:
+		return rollout.NoEffect
+	case t.watcher != nil && t.watcher.ResumesRevision(), v == verdict.Updated && t.job.Goal == job.GoalSecrets:
+		return rollout.Switches
+	case v == verdict.Updated:
+		return rollout.Updates
+	case v != verdict.Unchanged && v.Good():
+		return rollout.Switches
+	}
+	return rollout.NoEffect
 }
 
 // markIfWatched has the node's host remember its watch as unfinished, if the rollout will wait for that watch.

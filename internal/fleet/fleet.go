@@ -50,6 +50,7 @@ type Fleet struct {
 	elsewhere map[string]*deploy.Elsewhere // the systems of build hosts, by node; see [Fleet.BuildOn]
 	unusable  map[string]*cause.Failure    // why hosts could not evaluate their own systems, by node
 	foretold  map[string]*verdict.Decision // how nodes fail, by name; see [Fleet.Preview] and [Fleet.WatchRefusals]
+	holds     map[string]*rollout.Hold     // why the limits keep nodes from starting, by name; see [Fleet.Preview]
 	emitting  sync.Mutex                   // held while Emit works
 	changed   atomic.Int64                 // how many hosts the run has written to and is done with
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -124,7 +125,7 @@ func (r *Run) stopsNode(t *task, phase job.Phase) string {
 }
 
 func dependsOn(other *task, v verdict.Verdict) string {
-	return fmt.Sprintf("it depends on %s, which is %s", other.job.Node.Name, v)
+	return rollout.FailedDependency(other.job.Node.Name, string(v))
 }
 
 // failed reports whether the node failed without being contacted. Its result says so even if a rule

@@ -20,11 +20,12 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 	if f.Rollback.NeedsSurvey() && f.survey(tasks, func(t *task) *record.Record { return t.Record }) {
 		return f.Preview(ctx, nodes, buildErrors)
 	}
-	held := f.foreseeHeldBack(ctx, tasks, all)
+	fates := f.foreseeOrder(ctx, tasks, all, true)
 	if f.policy().WaitsForOtherNodes {
 		f.foreseeStop(all)
 	}
 	f.Planned, f.foretold = make(map[string]report.Planned), make(map[string]*verdict.Decision)
+	f.holds = map[string]*rollout.Hold{}
 	if f.Offline == nil { // a host that the plan has seen is expected
 		f.Offline = Offline{}
 	}
@@ -33,8 +34,9 @@ func (f *Fleet) Preview(ctx context.Context, nodes []nodemap.Node, buildErrors m
 		f.Planned[all[i].Node] = all[i]
 		if end := t.Record.End(); end != nil && !end.Verdict.Good() && end.Verdict.Row().Class != verdict.Neither {
 			f.foretold[all[i].Node] = end
-		} else if why := held[all[i].Node]; why != "" {
-			f.foretold[all[i].Node] = record.New(t.job).Would(record.HeldBack(why))
+		} else if fate := fates[all[i].Node]; fate.IsHeld {
+			f.foretold[all[i].Node] = record.New(t.job).Would(record.HeldBack(fate.Never))
+			f.holds[all[i].Node] = fate.Hold
 		}
 	}
 	return all

@@ -146,6 +146,20 @@ func stepped(before, after string, passing ...string) replicaChange {
 	}
 }
 
+// checkedUntilDeployed gives all nodes a health check, which fails on the named ones until they have switched.
+func checkedUntilDeployed(sick ...string) replicaChange {
+	return func(s *replicaSite) {
+		stepped("", "answers?", lists.Without(nodemap.Names(s.all), sick)...)(s)
+		emit := s.Emit
+		s.Emit = func(r report.Record) {
+			if r.Phase != nil && r.Phase.Name == report.Switch && r.Phase.OK {
+				s.host(r.Phase.Node).Checks["answers"] = true
+			}
+			emit(r)
+		}
+	}
+}
+
 // A deploy repairs app.service, and never old.service.
 func TestReplicasTakeTurns(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
@@ -164,6 +178,11 @@ func TestReplicasTakeTurns(t *testing.T) {
 		}
 	}
 	stoppedByHand := func(s *replicaSite) { s.host("b").StoppedUnits = []string{"db.service"} }
+	autoRollback := func(s *replicaSite) { s.Deploy.GoBack = new(true) }
+	clusterCheck := func(s *replicaSite) {
+		failing("b", "app.service")(s)
+		checkedUntilDeployed("a", "b")(s)
+	}
 	const pair, outside, both = "a@db b@db", "a@db -b@db", "a switched, b switched"
 	for _, tt := range []struct {
 		name, nodes string
@@ -200,6 +219,17 @@ func TestReplicasTakeTurns(t *testing.T) {
 		{"the other fails during the copy", outside, changes{duringCopy(func(m *hosttest.Node) { m.FailUnit("old.service") })}, "a not-started", "old.service", ""},
 		{"another deploy begins during the copy", outside, changes{duringCopy(func(m *hosttest.Node) { m.LockFor("ann", 20*time.Second) })}, "a switched", "", "a"},
 		{"the first fails", pair, changes{allAtOnce, flawed("a", hosttest.FlawUnit)}, "a degraded, b not-started", "a is unavailable (app.service failed)", "a"},
+		{"the first rolls back", pair, changes{autoRollback, flawed("a", hosttest.FlawUnit)}, "a returned, b not-started", "this run has failed there", "a a"},
+		{"the first is refused", pair, changes{autoRollback, flawed("a", hosttest.FlawCheck)}, "a refused, b switched", "", "a b"},
+		{"there is room beside the one that rolls back", "a@web b@web -c@web -d@web", changes{autoRollback, flawed("a", hosttest.FlawUnit)}, "a returned, b switched", "", "a a b"},
+		{"--skip-offline lifts no limit", pair, changes{silent("b"), func(s *replicaSite) { s.node("b").MaySkip = true }}, "a not-started, b skipped", "doesn't answer", ""},
+		{"a failed unit goes before a failed check", pair, changes{clusterCheck}, both, "", "b a"},
+		{"even as the canary", pair, changes{clusterCheck, paced(rollout.Policy{Canary: 1})}, both, "", "b a"},
+		{"but not if it depends on the other", pair, changes{clusterCheck, func(s *replicaSite) { s.node("b").Awaits = []string{"a"} }}, both, "", "a b"},
+		{"a failed unit outside the run holds no broken one back", outside, changes{clusterCheck}, "a switched", "", "a"},
+		{"a repair that waits for another repair", "a@db c@eu b@db d@eu", changes{failing("b", "app.service"), failing("d", "app.service"), paced(rollout.Policy{Batch: 1}), func(s *replicaSite) {
+			s.node("b").Awaits = []string{"c"}
+		}}, "a switched, c switched, b switched, d switched", "", "d c b a"},
 		{"the first stays drained", pair, changes{stepped("drain!/>", "fail-"), paced(rollout.Policy{MaxFailures: limit("5")})}, "a after-failed, b not-started", "drained", "a"},
 		{"the repair goes first", pair, changes{failing("b", "app.service")}, both, "", "b a"},
 		{"also before a canary", pair, changes{failing("b", "app.service"), paced(rollout.Policy{Canary: 1})}, both, "", "b a"},
@@ -237,7 +267,7 @@ func TestReplicasTakeTurns(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newReplicaSite(t, toplevel, "db=1,web=50%", tt.nodes)
+				s := newReplicaSite(t, toplevel, "db=1,eu=1,web=50%", tt.nodes)
 				for _, change := range tt.changes {
 					change(s)
 				}
@@ -318,7 +348,7 @@ func TestReplicasInARollback(t *testing.T) {
 		s := newReplicaSite(t, toplevel, "db=1", "a@db b@db -c@db")
 		silent("c")(s)
 		s.Rollout.Parallel, s.Rollback = rollout.All, &rollback.Request{}
-		if got := s.deploy(t.Context()).verdicts(); got != "a switched, b switched" || s.HasCall("c connect") {
+		if got := s.deploy(t.Context()).verdicts(); got != "a switched, b switched" {
 			t.Errorf("got %s: %s", got, s.Calls)
 		}
 	})
@@ -326,17 +356,15 @@ func TestReplicasInARollback(t *testing.T) {
 
 func TestBrokenReplicasRollBackFirst(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
-	for _, unit := range []string{"app.service", "old.service"} { // the second stays failed, and holds nobody back
-		for _, parallel := range []int{1, rollout.All} {
-			synctest.Test(t, func(t *testing.T) {
-				s := newReplicaSite(t, toplevel, "db=1", "a@db b@db")
-				failing("b", unit)(s)
-				s.Rollout.Parallel, s.Rollback = parallel, &rollback.Request{}
-				if got := s.deploy(t.Context()).verdicts(); got != "a switched, b switched" || s.order() != "b a" {
-					t.Errorf("%s, -p %d: got %s in the order %q", unit, parallel, got, s.order())
-				}
-			})
-		}
+	for _, policy := range []rollout.Policy{{}, {Parallel: rollout.All}, {Canary: 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newReplicaSite(t, toplevel, "db=1", "a@db b@db")
+			failing("b", "app.service")(s)
+			s.Rollout, s.Rollback = policy, &rollback.Request{}
+			if got := s.deploy(t.Context()).verdicts(); got != "a switched, b switched" || s.order() != "b a" {
+				t.Errorf("%+v: got %s in the order %q", policy, got, s.order())
+			}
+		})
 	}
 }
 

@@ -168,12 +168,12 @@ func describeTarget(w *deploy.Worker) string {
 
 // stopRule names the rule that the failures so far have broken; empty if there is none. The map's rules are meant for deploys.
 // In a rollback they only count the hosts that it has changed, so that a dead host keeps no other on a bad system.
-func (r *Run) stopRule() string {
-	policy, back := r.fleet.Rollout, r.fleet.Rollback
+func (f *Fleet) stopRule(total int, failures []rollout.Ended) string {
+	policy, back := f.Rollout, f.Rollback
 	if back == nil {
-		return policy.Stop(len(r.counted), r.ended)
+		return policy.Stop(total, failures)
 	}
-	changed := slices.DeleteFunc(slices.Clone(r.ended), func(e rollout.Ended) bool {
+	changed := slices.DeleteFunc(slices.Clone(failures), func(e rollout.Ended) bool {
 		return verdict.Verdict(e.Verdict).Row().HostChanged == verdict.No
 	})
 	var flags rollout.Policy
@@ -183,5 +183,5 @@ func (r *Run) stopRule() string {
 	if back.MaxFailuresGiven {
 		flags.MaxFailures = policy.MaxFailures
 	}
-	return cmp.Or(policy.Stop(len(r.counted), changed), flags.Stop(len(r.counted), r.ended))
+	return cmp.Or(policy.Stop(total, changed), flags.Stop(total, failures))
 }

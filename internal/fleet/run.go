@@ -40,7 +40,8 @@ type Run struct {
 	// current is the wave that is deployed or watched, and ending says that the last one is over.
 	current rollout.Wave
 	ending  bool
-	tested  canaryCount
+	tested  rollout.Canaries
+	order   *rollout.Order[*task]
 	lost    atomic.Pointer[string] // why reboots have stopped
 	drained sync.Map               // by the name of a step, the first node that it has left drained
 
@@ -73,12 +74,14 @@ func (f *Fleet) Start(ctx context.Context, nodes []nodemap.Node) *Run {
 	}
 	r := &Run{fleet: f, nodes: f.tasks(ctx, nodes, f.Goal), supplying: make(chan struct{}, copiesAhead), oneEnded: make(chan struct{}, 1)}
 	link(r.nodes)
+	r.order = rollout.NewOrder(func(t *task) []*task { return t.awaits })
 	r.ledger = f.newLedger(r.nodes)
 	for _, t := range r.nodes {
 		if r.ledger != nil {
 			t.RequirePermit(func(ctx context.Context, isLocked bool) string { return r.permit(ctx, t, isLocked) })
 		}
 		r.ids = append(r.ids, t.ID)
+		t.hold = f.holds[t.job.Node.Name]
 		if t.foregone = cmp.Or(f.foregone(t.job, nil, nil), t.behindSkipped()); !t.leftOut() {
 			t.place, r.counted = len(r.counted), append(r.counted, t)
 		}
@@ -192,6 +195,7 @@ func (r *Run) wave(ctx context.Context, waiting []*task) (held []*task) {
 
 // begin starts a node's turn, and reports whether the node goes on to its host.
 func (r *Run) begin(ctx context.Context, t *task) bool {
+	r.ledger.begin(t.job.Node.Name)
 	if why := cmp.Or(r.heldBack(ctx, t), t.noRoom); why != "" {
 		r.skip(ctx, t, record.HeldBack(why))
 		return false
@@ -265,6 +269,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	} else {
 		r.dropOldSecrets(ctx, t)
 	}
+	r.adviseHeldBack(t, &result)
 	result.Commands = append(result.Commands, r.bypassCanary(t, result.Verdict)...)
 	if t.watcher == nil && t.IsLastWayIn() {
 		r.closing.Go(func() {
@@ -306,7 +311,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 // countFailure applies the stop rules to one more failed node. The caller holds [Run.mu].
 func (r *Run) countFailure(t *task, v verdict.Verdict) {
 	r.ended = append(r.ended, rollout.Ended{Node: t.job.Node.Name, Place: t.place, Canary: r.stopsAsCanary(t, v), Verdict: string(v)})
-	r.broken = r.stopRule()
+	r.broken = r.fleet.stopRule(len(r.counted), r.ended)
 }
 
 func nodeNames(tasks []*task) []string {

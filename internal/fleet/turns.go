@@ -26,8 +26,11 @@ const (
 type turn struct {
 	// noRoom says why it must not change its host; empty if that isn't decided.
 	noRoom string
-	// isPostponed says that it has let the later waves go first.
-	isPostponed bool
+	// hold is for the advice of a node that doesn't start because of the limits. isSpared says that a rollback has spared it.
+	hold     *rollout.Hold
+	isSpared bool
+	// restarts reports whether its rollback may restart a unit; nil until that has mattered.
+	restarts func(unit string) bool
 	// waitsSince is when it began to wait for another deploy, and waitsFor is what it has last said about that.
 	waitsSince time.Time
 	waitsFor   string
@@ -55,12 +58,19 @@ func (r *Run) nextWithRoom(ctx context.Context, waiting []*task) *task {
 		}
 		var readAgain <-chan time.Time
 		for _, t := range waiting {
-			if r.awaitsOtherDeploy(t, held[t]) {
+			if r.awaitsOtherDeploy(t, held[t].Obstacles) {
 				readAgain = time.After(busyInterval)
 			}
 		}
 		if isIdle && readAgain == nil {
-			return r.giveUp(waiting, held)
+			switch r.order.Unblock(waiting, r.counted[r.current.To:], held) {
+			case rollout.Postpone:
+				return nil
+			case rollout.GiveUp:
+				r.giveUp(waiting, held)
+				return waiting[0] // it is ready, because no node is under way
+			}
+			continue
 		}
 		select {
 		case <-r.oneEnded:
@@ -69,44 +79,49 @@ func (r *Run) nextWithRoom(ctx context.Context, waiting []*task) *task {
 	}
 }
 
-// giveUp is [Run.nextWithRoom] for nodes to which nothing in their wave can give room. The first one is ready, because no node is
-// under way.
-func (r *Run) giveUp(waiting []*task, held map[*task]rollout.Obstacles) *task {
-	mayGoFirst := func(later *task) bool { return !later.isPostponed && !later.awaitsAny(waiting) }
-	if slices.ContainsFunc(r.counted[r.current.To:], mayGoFirst) {
-		return nil
+// giveUp decides that the nodes without room never start.
+func (r *Run) giveUp(waiting []*task, held map[*task]rollout.Standing) {
+	stuck := lists.Filter(waiting, func(t *task) bool { return held[t].Obstacles != nil })
+	for _, t := range stuck {
+		t.noRoom = held[t].Obstacles.String()
+		r.explainHold(t, held[t].Obstacles, stuck)
 	}
-	for t, obstacles := range held {
-		t.noRoom = obstacles.String()
-	}
-	return waiting[0]
 }
 
 // firstWithRoom returns the first node that is ready and has room or needs none. Without one, it says what is in the way of each.
-func (r *Run) firstWithRoom(ctx context.Context, waiting []*task, wanted freshness) (*task, map[*task]rollout.Obstacles) {
-	if r.fleet.Rollback != nil {
+func (r *Run) firstWithRoom(ctx context.Context, waiting []*task, wanted freshness) (*task, map[*task]rollout.Standing) {
+	if r.ledger.inRollback {
 		waiting = r.ledger.brokenFirst(ctx, waiting)
 	}
-	held := map[*task]rollout.Obstacles{}
-	for i, t := range waiting {
+	next, held := r.order.Choose(waiting, func(i int, mayYield bool) rollout.Standing {
+		t := waiting[i]
 		name := t.job.Node.Name
 		if !r.ready(t) {
-			continue
+			return rollout.Standing{IsUnready: true}
 		}
 		if r.ledger.byName[name] == nil || t.foregone != nil || t.noRoom != "" || r.heldBack(ctx, t) != "" {
-			return t, nil
+			return rollout.Standing{}
 		}
-		if i >= probesAhead && r.ledger.ownObstacles(name, starting) != nil {
-			continue // each probe would keep a connection open until the turn
+		if i >= probesAhead { // each probe would keep a connection open until the turn
+			if obstacles := r.ledger.ownObstacles(name, starting); obstacles != nil {
+				return rollout.Standing{Obstacles: obstacles}
+			}
 		}
 		if !r.needsRoom(t) {
-			return t, nil
+			return rollout.Standing{}
 		}
-		if held[t] = r.ledger.ask(ctx, name, starting, wanted, true); held[t] == nil || ctx.Err() != nil {
-			return t, nil
+		standing := r.ledger.ask(ctx, name, starting, wanted, func(all []rollout.Replica) rollout.Standing {
+			return r.ledger.budget.Standing(name, all, mayYield)
+		})
+		if ctx.Err() != nil {
+			return rollout.Standing{}
 		}
+		return standing
+	})
+	if next < 0 {
+		return nil, held
 	}
-	return nil, held
+	return waiting[next], nil
 }
 
 // needsRoom reports whether the early probe shows that a node will change its host. [Run.permit] catches the others that do.
@@ -144,24 +159,15 @@ func (r *Run) awaitsOtherDeploy(t *task, obstacles rollout.Obstacles) bool {
 
 // postpone moves the nodes that are left of the current wave to the end of the rollout, with those that depend on them.
 func (r *Run) postpone(held []*task) {
-	var first, last []*task
-	for _, t := range r.counted {
-		if slices.Contains(held, t) || t.awaitsAny(held) {
-			t.isPostponed, t.isCanary = true, false
-			last = append(last, t)
-		} else {
-			first = append(first, t)
-		}
+	first, last := r.order.Postpone(r.counted, held)
+	for _, t := range last {
+		t.isCanary = false
 	}
 	r.counted = append(first, last...)
 	r.current.To -= len(held)
 	for place, t := range r.counted {
 		t.place = place
 	}
-}
-
-func (t *task) awaitsAny(others []*task) bool {
-	return slices.ContainsFunc(t.awaits, func(awaited *task) bool { return slices.Contains(others, awaited) })
 }
 
 // permit is the [deploy.Permit] of a node. It decides on readings that are newer than the node's lock, so of two deploys that begin
@@ -173,19 +179,19 @@ func (r *Run) permit(ctx context.Context, t *task, isLocked bool) (refusal strin
 	}
 	for t.noRoom == "" {
 		ended, began := r.ledger.nextEnd(), time.Now()
-		obstacles := r.ledger.ask(ctx, name, changing, wanted, isLocked)
+		obstacles, risk := r.askForChange(ctx, t, wanted, isLocked)
 		// If both deploys have their locks, each would wait for the other. The node with the later name gives way.
 		givesWay := isLocked && slices.ContainsFunc(obstacles.Busy(), func(other string) bool { return other < name })
 		switch {
 		case ctx.Err() != nil:
 			return "the run was interrupted"
-		case obstacles == nil:
+		case obstacles == nil && risk == nil:
 			t.endWait()
-			if isLocked {
-				r.warnOfBlindSpots(name)
+			if isLocked && !r.ledger.inRollback {
+				r.warn(name, r.ledger.blindSpots(name)...)
 			}
 			return ""
-		case obstacles.AwaitsUs() && !r.lockstep():
+		case (obstacles.AwaitsUs() || (risk != nil && risk.MayPass)) && !r.lockstep():
 			select {
 			case <-ended:
 			case <-ctx.Done():
@@ -194,20 +200,24 @@ func (r *Run) permit(ctx context.Context, t *task, isLocked bool) (refusal strin
 				return why
 			}
 			wanted.since = time.Now()
+		case risk != nil:
+			t.isSpared = true
+			return risk.String()
 		case !givesWay && r.awaitsOtherDeploy(t, obstacles):
 			wait.For(ctx, busyInterval)
 			wanted.since = time.Now()
 		case wanted.sparesSilent: // nobody gives up on old readings
 			wanted = freshness{since: began}
 		default:
+			t.hold = &rollout.Hold{Obstacles: obstacles}
 			return obstacles.String()
 		}
 	}
 	return t.noRoom
 }
 
-func (r *Run) warnOfBlindSpots(node string) {
-	for _, text := range r.ledger.blindSpots(node) {
+func (r *Run) warn(node string, texts ...string) {
+	for _, text := range texts {
 		r.fleet.emit(report.Record{Progress: &report.Progress{Time: time.Now(), Node: node, Phase: report.Wait, Text: text, Warning: true}})
 	}
 }
@@ -226,19 +236,19 @@ func (r *Run) admitBatch(ctx context.Context, going []*barriers) {
 		var obstacles rollout.Obstacles
 		l.decide(ctx, names, changing, freshness{since: time.Now()}, func(all []rollout.Replica) {
 			refusal = l.budget.RefuseBatch(names, all)
-			for i, replica := range all {
-				all[i].Changing = slices.Contains(names, replica.Name)
-				if all[i].Changing && refusal == "" {
-					l.byName[replica.Name].progress = changing
-				}
-			}
+			obstacles = l.budget.BatchObstacles(names, all)
 			for _, name := range names {
-				obstacles = append(obstacles, l.budget.Obstacles(name, all)...)
+				if rep := l.byName[name]; rep != nil && refusal == "" {
+					rep.progress = changing
+				}
 			}
 		})
 		if refusal == "" || !r.awaitsOtherDeploy(batch[0], obstacles) {
 			for _, t := range batch {
 				t.noRoom = refusal
+				if refusal != "" {
+					r.explainHold(t, obstacles, batch)
+				}
 				t.endWait()
 			}
 			return

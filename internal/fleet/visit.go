@@ -90,7 +90,7 @@ func (p *Planning) Abandon() {
 func (p *Planning) Finish(ctx context.Context, buildErrors map[string]error) []report.Planned {
 	defer p.approaching.Wait()
 	all := p.fleet.foresee(ctx, p.tasks, buildErrors, p.options)
-	p.fleet.foreseeHeldBack(ctx, p.tasks, all)
+	p.fleet.foreseeOrder(ctx, p.tasks, all, false)
 	for i := range all {
 		if p.options.Goal == job.GoalTest {
 			p.tasks[i].Planner().Aim(&all[i])

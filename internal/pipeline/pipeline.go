@@ -109,7 +109,7 @@ func Run(ctx context.Context, asked Request, finish func(*Pipeline) error) error
 		{!r.settingsOnly(), p.chooseEvaluators},
 		{r.Build.ForPlanFile || fromFile, p.buildBeforeApply},
 		{r.Ask.First != nil, p.prepareAsking},
-		{r.Verb.Has(RollsOut), p.inheritRollout},
+		{r.Verb.Has(RollsOut | previewsDeploy), p.inheritRollout},
 		{r.Verb.Has(rollsBack), p.prepareRollback},
 		{r.takesTurns(), p.findReplicas},
 		{true, p.prepareLogins},

@@ -93,6 +93,10 @@ func (p *Pipeline) findReplicas(ctx context.Context) error {
 			n.Elevate = p.Login.Elevate
 		}
 		p.replicas.Nodes = append(p.replicas.Nodes, n)
+		// A retry or a rollback of one run also selects its nodes by name, so only the operator's own selectors count.
+		if n.Named && slices.ContainsFunc(p.Select.Include, func(s nodemap.Selector) bool { return namesNode(s, n) }) {
+			p.replicas.Named = append(p.replicas.Named, n.Name)
+		}
 	}
 	if err := p.readReplicasProfiles(ctx); err != nil {
 		return fmt.Errorf("maxUnavailable needs the settings of the replicas' profiles: %w", err)
@@ -104,14 +108,16 @@ func (p *Pipeline) findReplicas(ctx context.Context) error {
 		}
 		p.replicas.Nodes = confined
 	}
-	if p.Verb.Has(previewsDeploy) { // lockstep has a rule of its own
-		return p.inheritRollout(ctx)
-	}
 	return nil
 }
 
+// namesNode reports whether a selector is the name of a node, or of one of its profiles.
+func namesNode(s nodemap.Selector, n nodemap.Node) bool {
+	return s.IsName() && slices.ContainsFunc(s.Readings(), func(reading nodemap.Selector) bool { return reading.Matches(n.Name, n.Tags) })
+}
+
 // readReplicasProfiles gives the replicas all their profiles, selected or not, without packages. The map has only their names, which
-// don't say where a host keeps them. A rollback reads replicas only for their order, and goes without.
+// don't say where a host keeps them. A rollback looks mainly at their units, and goes without.
 func (p *Pipeline) readReplicasProfiles(ctx context.Context) (err error) {
 	withProfiles := lists.Filter(p.replicas.Nodes, func(n nodemap.Node) bool { return n.NoNixOS || len(n.Parts()) > 1 })
 	if len(withProfiles) == 0 || p.Flake == nil || p.Verb.Has(rollsBack) {
@@ -159,10 +165,10 @@ func (p *Pipeline) readAllTags(ctx context.Context) error {
 	return fmt.Errorf("maxUnavailable needs the tags of all nodes: %w", err)
 }
 
-// identifyReplicas adds the identities of the replicas outside the selection, and returns those nodes. One whose SSH settings don't
-// work here counts as unavailable, which need not fail the run. A rollback reads none of them.
+// identifyReplicas adds the identities of the replicas outside the selection, and returns those whose passwords the run needs. One whose
+// SSH settings don't work here counts as unavailable, which need not fail the run. A rollback asks for no further password.
 func (p *Pipeline) identifyReplicas(ctx context.Context) []nodemap.Node {
-	if p.replicas == nil || p.Verb.Has(rollsBack) {
+	if p.replicas == nil {
 		return nil
 	}
 	others := lists.Filter(p.replicas.Nodes, func(n nodemap.Node) bool { return p.Identities[n.Name] == nil })
@@ -175,6 +181,9 @@ func (p *Pipeline) identifyReplicas(ctx context.Context) []nodemap.Node {
 		if identities[n.Name] == nil {
 			p.replicas.Unusable = append(p.replicas.Unusable, n.Name)
 		}
+	}
+	if p.Verb.Has(rollsBack) {
+		return nil
 	}
 	return others
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/steps"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
@@ -26,6 +27,8 @@ type Planned struct {
 	AwaitsSteps bool `json:"-"`
 	// AwaitsBuild says that the host builds for itself, and that the plan lacks what it has not built yet.
 	AwaitsBuild bool `json:"-"`
+	// Turn is the node's place in the rollout; nil unless it would change.
+	Turn *rollout.Turn `json:"-"`
 
 	Time time.Time `json:"time"`
 	Node string    `json:"node"`

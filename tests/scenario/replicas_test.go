@@ -116,6 +116,17 @@ func TestReplicas(t *testing.T) {
 			t.Errorf("expected the broken db2 to be rolled back first, got exit code %d and\n%s", code, errs)
 		}
 	})
+	runWeekly(t, "a rollback spares the last healthy replica", func(t *testing.T) {
+		must(t, db2, "touch /run/crash; systemctl restart db; await '[ $(systemctl -P NRestarts show db) -gt 1 ]'")
+		for range 2 {
+			records, errs, code := w.call(t, "deploy-ssh rollback .#v4 @db --yes")
+			if _, by := outcomes(records); code != 1 || !strings.Contains(by["db1"].Reason.Whole(), "would restart db.service") {
+				t.Fatalf("expected db1 to be spared, got exit code %d and %q\n%s", code, by["db1"].Reason.Whole(), errs)
+			}
+		}
+		deploys(t, "rollback .#v4 db1 --yes", "db1 switched", "")
+		must(t, db2, "rm /run/crash; systemctl restart db")
+	})
 	runWeekly(t, "reboots", func(t *testing.T) {
 		must(t, db2, "systemctl start dump; systemctl is-failed dump")
 		deploys(t, "apply .#v5 --reboot --strategy lockstep", "db1 not-started, db2 not-started", "lockstep would change db1, db2 together")

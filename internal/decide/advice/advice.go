@@ -170,10 +170,7 @@ func For(c Case) Advice {
 		a.suggestKernel(c)
 	}
 	a.warnOfLosses(c)
-	if len(a.Commands) > 0 && len(c.Call.Variables) > 0 {
-		a.Next += " Keep " + strings.Join(c.Call.Variables, ", ") + " set for these commands."
-	}
-	return a
+	return a.keeping(c.Call.Variables)
 }
 
 func forSuccess(c Case) Advice {

@@ -79,7 +79,10 @@ func (v Vitals) Availability() rollout.Reading {
 		return rollout.Reading{State: rollout.Busy, Cause: busy}
 	}
 	reading := rollout.Reading{Unasked: lists.Map(v.Unasked(), func(step nodemap.Step) string { return step.Name })}
-	causes := map[rollout.State][]string{rollout.Down: v.faults()}
+	reading.FailedUnits = v.Plan.Assessment.Outages(v.Plan.Host, v.Again)
+	reading.IsRolledBack = isRolledBack(v.Plan.Host)
+	faults := v.faults(reading.FailedUnits)
+	causes := map[rollout.State][]string{rollout.Down: faults}
 	if v.Plan.Host.UnitsUnread != "" {
 		causes[rollout.Unread] = []string{"its units can't be listed"}
 	}
@@ -99,13 +102,18 @@ func (v Vitals) Availability() rollout.Reading {
 			break
 		}
 	}
+	reading.FailsOnlyChecks = reading.State == rollout.Down && len(faults) == 0
 	return reading
 }
 
-// faults says what the probe shows to be down.
-func (v Vitals) faults() (causes []string) {
+// isRolledBack reports whether a rollback has returned the host to the system that it runs.
+func isRolledBack(h host.Host) bool {
+	return slices.ContainsFunc(h.Origins, func(o host.Origin) bool { return o.System == h.BaseOf(h.Running) && o.RolledBack != nil })
+}
+
+// faults says what the probe shows to be down, given the broken units.
+func (v Vitals) faults(broken []string) (causes []string) {
 	h := v.Plan.Host
-	broken := v.Plan.Assessment.Outages(h, v.Again)
 	if len(broken) > 0 {
 		causes = append(causes, report.Some(broken)+" failed")
 	}

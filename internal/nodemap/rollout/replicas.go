@@ -15,7 +15,7 @@ import (
 type State int
 
 const (
-	// Available is also the state of an optional host that is offline, and of every host in a rollback.
+	// Available is also the state of an optional host that is offline.
 	Available State = iota
 	// Doubtful hosts fail only health checks that no deploy has brought to them yet, and that may need the new system.
 	Doubtful
@@ -35,6 +35,11 @@ type Reading struct {
 	IsSilent bool
 	// FailingChecks are the health checks that make it [Down]. Unasked are those that say nothing, because their programs are missing.
 	FailingChecks, Unasked []string
+	// FailedUnits are the units that make it [Down]. FailsOnlyChecks says that nothing but its health checks does.
+	FailedUnits     []string
+	FailsOnlyChecks bool
+	// IsRolledBack says that a rollback has brought the system that it runs.
+	IsRolledBack bool
 }
 
 // hasNothingToLose reports whether the host is known to be unavailable anyway, so that its deploy may be the repair.
@@ -44,8 +49,12 @@ func (r Reading) hasNothingToLose() bool { return !r.IsSilent && (r.State == Bus
 type Replica struct {
 	Name string
 	Tags []string
-	// Changing says that this run is changing its host.
-	Changing bool
+	// Awaits names the nodes that it depends on, also through others.
+	Awaits []string
+	// InRollback says that the run is a rollback, which no reading may keep on a bad system.
+	InRollback bool
+	// IsPending says that it is a node of the run, and that its deploy is still to come. Changing says that this run is changing its host.
+	IsPending, Changing bool
 	// IsHarmed says that a deploy of this run has failed on its host, and not just by a fault that the host had before.
 	IsHarmed bool
 	Reading
@@ -56,7 +65,9 @@ func (r Replica) holdsBack(node Replica) bool {
 	switch {
 	case r.Changing:
 		return true
-	case r.IsHarmed && r.State != Available: // the same change may take what still works on the node
+	case node.InRollback:
+		return false
+	case r.IsHarmed: // even if it has recovered, the same change may break the node
 		return true
 	case node.hasNothingToLose():
 		return false
@@ -74,22 +85,28 @@ type Obstacle struct {
 	Unavailable []Replica
 }
 
+// Rule names the limit.
+func (o Obstacle) Rule() string { return fmt.Sprintf("maxUnavailable %s=%v", o.Tag, o.Limit) }
+
 // Obstacles are all that keep one node from beginning.
 type Obstacles []Obstacle
 
 // Obstacles returns the limits that the named node would exceed by changing its host; none if it may begin. replicas must have
 // every node with one of its limited tags.
 func (b Budget) Obstacles(name string, replicas []Replica) Obstacles {
-	i := slices.IndexFunc(replicas, func(r Replica) bool { return r.Name == name })
-	if i < 0 {
+	node, isReplica := find(replicas, name)
+	if !isReplica {
 		return nil
 	}
 	var all Obstacles
-	for _, tag := range b.Limited(replicas[i].Tags) {
-		group := withTag(replicas, tag)
-		allowed := b[tag].Of(len(group))
-		unavailable := slices.DeleteFunc(group, func(r Replica) bool { return r.Name == name || !r.holdsBack(replicas[i]) })
-		if len(unavailable)+1 > allowed {
+	for _, tag := range b.Limited(node.Tags) {
+		var unavailable []Replica
+		for _, r := range replicas {
+			if r.Name != name && slices.Contains(r.Tags, tag) && r.holdsBack(node) {
+				unavailable = append(unavailable, r)
+			}
+		}
+		if len(unavailable)+1 > b[tag].Of(countTag(replicas, tag)) {
 			all = append(all, Obstacle{Tag: tag, Limit: b[tag], Unavailable: unavailable})
 		}
 	}
@@ -99,14 +116,20 @@ func (b Budget) Obstacles(name string, replicas []Replica) Obstacles {
 // Peers names the nodes whose readings can decide about the named one, which is among them if there are any.
 func (b Budget) Peers(name string, replicas []Replica) []string {
 	var peers []string
-	for _, tag := range b.Tags() {
-		group := nameEach(withTag(replicas, tag))
-		if slices.Contains(group, name) && b[tag].Of(len(group)) < len(group) {
-			peers = append(peers, group...)
-		}
+	node, _ := find(replicas, name)
+	for _, tag := range b.binding(node, replicas) {
+		peers = append(peers, nameEach(withTag(replicas, tag))...)
 	}
 	slices.Sort(peers)
 	return slices.Compact(peers)
+}
+
+// binding returns those of a node's tags whose limits don't let all replicas be unavailable at once.
+func (b Budget) binding(node Replica, replicas []Replica) []string {
+	return lists.Filter(b.Limited(node.Tags), func(tag string) bool {
+		total := countTag(replicas, tag)
+		return b[tag].Of(total) < total
+	})
 }
 
 // BlindSpots warns of the health checks of the named node's peers that were not asked.
@@ -149,21 +172,6 @@ func (b Budget) RefuseBatch(batch []string, replicas []Replica) string {
 	return ""
 }
 
-// Foresee says for a plan what would hold the named node back, if the nodes in changing are deployed too. isFinal is false if
-// those deploys or the end of somebody else's may make room.
-func (b Budget) Foresee(name string, changing []string, replicas []Replica) (obstacles Obstacles, isFinal bool) {
-	later := slices.Clone(replicas)
-	for i, r := range later {
-		if r.Name != name && (r.State == Busy || slices.Contains(changing, r.Name)) {
-			later[i].Reading = Reading{}
-		}
-	}
-	if obstacles := b.Obstacles(name, later); obstacles != nil {
-		return obstacles, true
-	}
-	return b.Obstacles(name, replicas), false
-}
-
 // AwaitsUs reports whether this run is changing one of the nodes in the way.
 func (all Obstacles) AwaitsUs() bool {
 	return slices.ContainsFunc(all, func(o Obstacle) bool {
@@ -173,15 +181,7 @@ func (all Obstacles) AwaitsUs() bool {
 
 // Busy names the nodes in the way that another deploy is changing.
 func (all Obstacles) Busy() []string {
-	var busy []string
-	for _, o := range all {
-		for _, r := range o.Unavailable {
-			if r.State == Busy && !r.Changing {
-				busy = append(busy, r.Name)
-			}
-		}
-	}
-	return busy
+	return all.Names(func(r Replica) bool { return r.State == Busy && !r.Changing })
 }
 
 // String names the limits, and the nodes that use them up with their causes.
@@ -190,15 +190,34 @@ func (all Obstacles) String() string {
 	for _, o := range all {
 		var causes []string
 		for _, r := range o.Unavailable {
-			if r.Changing {
+			switch {
+			case r.Changing:
 				causes = append(causes, r.Name+" is being deployed")
-			} else {
+			case r.IsHarmed && r.State == Available:
+				causes = append(causes, r.Name+" counts as unavailable, because this run has failed there")
+			default:
 				causes = append(causes, fmt.Sprintf("%s is unavailable (%s)", r.Name, r.Cause))
 			}
 		}
-		parts = append(parts, fmt.Sprintf("maxUnavailable %s=%v: %s", o.Tag, o.Limit, strings.Join(causes, ", ")))
+		parts = append(parts, o.Rule()+": "+strings.Join(causes, ", "))
 	}
 	return strings.Join(parts, "; ")
+}
+
+func find(replicas []Replica, name string) (Replica, bool) {
+	if i := slices.IndexFunc(replicas, func(r Replica) bool { return r.Name == name }); i >= 0 {
+		return replicas[i], true
+	}
+	return Replica{}, false
+}
+
+func countTag(replicas []Replica, tag string) (count int) {
+	for _, r := range replicas {
+		if slices.Contains(r.Tags, tag) {
+			count++
+		}
+	}
+	return count
 }
 
 func withTag(replicas []Replica, tag string) []Replica {

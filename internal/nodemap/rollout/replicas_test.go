@@ -20,14 +20,23 @@ func budgetOf(t *testing.T, text string) (b Budget) {
 }
 
 // replicasOf reads words such as "a@db@eu:down", which have a name, its tags, and a state or "changing". A state may have
-// "+harmed" or "+silent" after it.
+// marks after it, such as "+harmed" or "+silent". "sick" is down by a health check, and "failed" by the unit db.service.
 func replicasOf(text string) (all []Replica) {
-	states := map[string]State{"doubtful": Doubtful, "busy": Busy, "down": Down, "unread": Unread}
+	states := map[string]State{"doubtful": Doubtful, "busy": Busy, "down": Down, "unread": Unread, "sick": Down, "failed": Down}
 	for word := range strings.FieldsSeq(text) {
 		node, state, _ := strings.Cut(word, ":")
-		state, mark, _ := strings.Cut(state, "+")
-		parts, reading := strings.Split(node, "@"), Reading{State: states[state], Cause: state, IsSilent: mark == "silent"}
-		all = append(all, Replica{Name: parts[0], Tags: parts[1:], Changing: state == "changing", IsHarmed: mark == "harmed", Reading: reading})
+		state, marks, _ := strings.Cut(state, "+")
+		has := func(mark string) bool { return strings.Contains(marks, mark) }
+		parts := strings.Split(node, "@")
+		r := Replica{Name: parts[0], Tags: parts[1:], Changing: state == "changing", IsHarmed: has("harmed"), IsPending: has("pending")}
+		r.Reading = Reading{State: states[state], Cause: state, IsSilent: has("silent"), FailsOnlyChecks: state == "sick", IsRolledBack: has("back")}
+		if state == "failed" {
+			r.FailedUnits = []string{"db.service"}
+		}
+		if has("awaits") {
+			r.Awaits = []string{"a"}
+		}
+		all = append(all, r)
 	}
 	return all
 }
@@ -79,7 +88,8 @@ func TestObstacles(t *testing.T) {
 		{"we have broken the other", "db=1", "a@db:down b@db:down+harmed", "maxUnavailable db=1: b is unavailable (down)"},
 		{"we have lost it", "db=1", "a@db:down b@db:unread+harmed", "maxUnavailable db=1: b is unavailable (unread)"},
 		{"it fails the new check with our change", "db=1", "a@db:doubtful b@db:doubtful+harmed", "maxUnavailable db=1: b is unavailable (doubtful)"},
-		{"it has recovered", "db=1", "a@db:down b@db:+harmed", ""},
+		{"it has recovered", "db=1", "a@db:down b@db:+harmed", "maxUnavailable db=1: b counts as unavailable, because this run has failed there"},
+		{"the limit has room for that", "db=2", "a@db b@db:+harmed c@db", ""},
 		{"a failed reading is no reason for a repair", "db=1", "a@db:unread b@db:down", "maxUnavailable db=1: b is unavailable (down)"},
 		{"a new check fails on both", "db=1", "a@db:doubtful b@db:doubtful", ""},
 		{"it fails only on the other", "db=1", "a@db b@db:doubtful", "maxUnavailable db=1: b is unavailable (doubtful)"},
@@ -110,24 +120,6 @@ func TestRefuseBatch(t *testing.T) {
 		got := budgetOf(t, "db=1,web=2").RefuseBatch(strings.Fields(tt.batch), replicasOf(tt.replicas))
 		if !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%s of %s: got %q, want %q", tt.batch, tt.replicas, got, tt.want)
-		}
-	}
-}
-
-func TestForesee(t *testing.T) {
-	for _, tt := range []struct {
-		changing, replicas string
-		isHeld, isFinal    bool
-	}{
-		{"a b", "a@db b@db", false, false},
-		{"a", "a@db b@db:down", true, true},
-		{"a b", "a@db b@db:down", true, false},
-		{"a", "a@db b@db:busy", true, false},
-		{"a", "a@db:down b@db:down", false, false},
-	} {
-		obstacles, isFinal := budgetOf(t, "db=1").Foresee("a", strings.Fields(tt.changing), replicasOf(tt.replicas))
-		if (obstacles != nil) != tt.isHeld || isFinal != tt.isFinal {
-			t.Errorf("%s of %s: got %q, final: %v", tt.changing, tt.replicas, obstacles, isFinal)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 // markdown is the plan for a pull request's comment: the dangers, the alerts, a table of all hosts, and the changes of each group of hosts.
 func (v *planView) markdown() string {
-	var blocks []string
+	blocks := v.orderBlocks()
 	if len(v.failed) > 0 {
 		blocks = append(blocks, screen.Collapsed(screen.NodeSpans(report.NodesOf(v.failed)), ": no plan", v.on.MarkdownFailures(v.failed), true))
 	}

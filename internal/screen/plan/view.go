@@ -307,6 +307,7 @@ func (v *planView) closing(hint string) string {
 	if !v.isSingle() || !isNamed {
 		b.WriteString(screen.Table(v.table(), screen.Unlimited) + "\n")
 	}
+	b.WriteString(v.orderText())
 	b.WriteString(v.on.Failures(v.failed))
 	for _, alert := range alerts(v.all) {
 		for line := range strings.Lines(screen.Flow("! ", alert, "  ", v.on.Width)) {

@@ -1,0 +1,33 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/report"
+)
+
+// ForeseeRestarts returns a function that reports whether a rollback may stop or restart a unit of its host. If the systems can't
+// be compared, that is true for every unit.
+func (w *Worker) ForeseeRestarts(ctx context.Context) func(unit string) bool {
+	ctx, cancel := context.WithTimeout(ctx, dangerLimit)
+	defer cancel()
+	plan := w.Record.Plan()
+	var foreseen report.Planned
+	plan.Describe(&foreseen, true)
+	var units []string
+	for _, secret := range foreseen.Secrets {
+		units = append(units, secret.Restart...)
+	}
+	restartsAny := plan.Reboot.IsDue()
+	switchesSystem := plan.Activates && plan.SystemDue && plan.ToRun() != plan.Host.Running
+	if switchesSystem && !restartsAny {
+		err := w.Planner().compareOnHost(ctx, &foreseen)
+		p := foreseen.Predicted
+		if p != nil {
+			units = slices.Concat(units, p.Stop, p.Restart, p.Dependents)
+		}
+		restartsAny = err != nil || p == nil || len(p.Unknown) > 0
+	}
+	return func(unit string) bool { return restartsAny || slices.Contains(units, unit) }
+}
