@@ -236,7 +236,7 @@ properties: ## runs the packages that have property tests with new seeds; TEST_S
 	  $(GO) test -count=1 -timeout 60m $(TESTFLAGS) $(sort $(dir $(shell grep -rlF --include='*_test.go' tooltest.Seed .)))
 
 GREMLINS = v0.6.0
-MUTATED = host verdict decide/advice verdict/lastchange compare/upgrade decide/job decide/record decide/status nodemap/rollout compare/danger util/redact hostkeys host/bootmenu
+MUTATED = host verdict decide/advice verdict/lastchange compare/upgrade decide/job decide/freeze decide/rollback decide/secrets decide/boot decide/generations decide/containers decide/stale decide/upgrades decide/colleagues decide/lock decide/record decide/status nodemap/rollout compare/danger util/redact hostkeys host/bootmenu
 
 # The skipped tests are about huge inputs, and take longer than all others together.
 mutants: ## plants a sample of mistakes in the code that decides about safety: do its own tests notice? see tools/mutants/README.md

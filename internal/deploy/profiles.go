@@ -31,7 +31,7 @@ func (w *Worker) reading() remote.Script {
 	case system == "":
 		system = w.secrets.Ask() + w.system.Probe()
 	}
-	return session.Reading(w.profiles.Reading(w.job.Rollback != nil || e.history) + system)
+	return session.Reading(w.profiles.Reading(w.job.Policy.ReadsHistory || e.history) + system)
 }
 
 // turnsOutAMac changes the job if a host that fails as NixOS is a Mac. A verb that evaluates no toplevel can't know that

@@ -34,7 +34,7 @@ func (w *Worker) findDueBackups(ctx context.Context) {
 func (w *Worker) announceUpgrades(ctx context.Context, left time.Duration) {
 	plan := w.Record.Plan()
 	// A healthy deploy makes no round trip for this, because the search for dangers has read its systems.
-	how := reading{limit: max(left, 2*time.Second), asksHost: plan.Rollback != nil || plan.Upgrades.FollowsFailure, copied: true}
+	how := reading{limit: max(left, 2*time.Second), asksHost: !plan.Policy.Supplies || plan.Upgrades.FollowsFailure, copied: true}
 	if w.tools.Nodes != nil && plan.Upgrades.NeedsComparison {
 		if found := w.compareServices(ctx, plan, how); found.Moves != nil && (how.asksHost || found.Failure == nil) {
 			w.Record.Add(found)

@@ -18,7 +18,7 @@ const guestsInterval = 2 * time.Second
 // the result of the deploy is unknown, and a rollback gets a note.
 func (w *Work) JudgeGuests(ctx context.Context, after *host.Host, limits guests.Limits) {
 	err := w.AwaitGuests(ctx, &after.Guests, limits)
-	onlyNotes := w.Record.Plan().Rollback != nil || w.Record.End() != nil
+	onlyNotes := !w.Record.Plan().Containers.AnswersForOwn || w.Record.End() != nil
 	switch {
 	case !after.Guests.IsUnread:
 	case onlyNotes:

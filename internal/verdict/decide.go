@@ -30,6 +30,19 @@ func (v Verdict) Because(parts ...any) Decision {
 	return Decision{Verdict: v, Reason: message.Of(parts...)}
 }
 
+// Refuse is the decision to leave a host alone. kind chooses the advice, and is 0 if there is none.
+func Refuse(kind cause.Kind, reason ...any) *Decision {
+	return &Decision{Verdict: Refused, Reason: message.Of(reason...), Cause: cause.Cause{Kind: kind}}
+}
+
+// Check is the result of a rule that can refuse a deploy.
+type Check struct {
+	// Notes count whether or not it refuses.
+	Notes message.Notes
+	// Refusal is nil if the deploy may go on.
+	Refusal *Decision
+}
+
 // DryRun judges the run of `switch-to-configuration dry-activate`, which changes nothing.
 func DryRun(s Switch, seen bool) Decision {
 	code, exited := s.code()

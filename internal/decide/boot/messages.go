@@ -8,16 +8,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file turns the package's values into sentences and records. It decides nothing.
-
-func refusal(reason string, kind cause.Kind) *verdict.Decision {
-	return &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(reason), Cause: cause.Cause{Kind: kind}}
-}
 
 // String says why the host can't switch; empty if it can.
 func (o SwitchObstacle) String() string {

@@ -95,9 +95,9 @@ func (r Reboot) Refusal() *verdict.Decision {
 	needsBoot := r.IsDue() || switchFails
 	switch {
 	case needsBoot && r.obstacleFromBase.Exists():
-		return refusal(r.onlyFromBootMenu(), 0)
+		return verdict.Refuse(0, r.onlyFromBootMenu())
 	case switchFails:
-		return refusal(r.obstacle.String(), cause.NeedsReboot)
+		return verdict.Refuse(cause.NeedsReboot, r.obstacle.String())
 	}
 	return nil
 }

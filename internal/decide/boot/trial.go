@@ -171,7 +171,7 @@ func (f TrialFacts) copySize(layout bootmenu.Layout, toplevel string) int64 {
 func (t Trial) Refusal() *verdict.Decision {
 	breaksPromise := t.Obstacle.Exists() && !t.Obstacle.costsOnlyLastResort()
 	if t.isRequired && breaksPromise {
-		return refusal("a trial boot is required, but "+t.Note(), cause.Unprotected)
+		return verdict.Refuse(cause.Unprotected, "a trial boot is required, but "+t.Note())
 	}
 	return nil
 }

@@ -105,7 +105,8 @@ func TestWhatADeployMustNotReplace(t *testing.T) {
 		"not if the goal leaves it out":  {[]change{unrecorded, tools("/tools-2"), func(in *Input) { in.ActivatesProfiles = false }}, cause.Cause{}, ""},
 		"nor without a revision":         {[]change{unrecorded, tools("/tools-2"), func(in *Input) { in.Source.Revision = nil }}, cause.Cause{}, ""},
 	} {
-		notes, refusal := Decide(inputFor(tt.changes...)).Check()
+		check := Decide(inputFor(tt.changes...)).Check()
+		notes, refusal := check.Notes, check.Refusal
 		said := strings.Join(notes.Whole(), "\n")
 		why := cmp.Or(refusal, &verdict.Decision{}).Cause
 		if why != tt.refusal || !strings.Contains(said, tt.note) || (said == "") != (tt.note == "") {

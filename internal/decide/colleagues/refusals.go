@@ -9,16 +9,17 @@ import (
 )
 
 // Check refuses a deploy that would undo somebody else's work. The notes name the work that it replaces all the same.
-func (p Plan) Check() (notes message.Notes, refusal *verdict.Decision) {
+func (p Plan) Check() (check verdict.Check) {
 	note := func(text string) {
-		notes = append(notes, message.Of(message.Message{Kind: message.ReplacedWork, Text: text}))
+		check.Notes = append(check.Notes, message.Of(message.Message{Kind: message.ReplacedWork, Text: text}))
 	}
 	for _, theirs := range slices.Concat(p.replacedSystems, p.replacedProfiles) {
 		r := p.replacement(theirs)
 		undoes, doubt := verdict.Undoes(r)
 		switch story := p.in.Host.Story(theirs) + "; " + doubt; {
 		case undoes && !p.in.MayOverwrite:
-			return notes, &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(story), Cause: p.causeOf(r)}
+			check.Refusal = &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(story), Cause: p.causeOf(r)}
+			return check
 		case undoes:
 			note("overwriting: " + story)
 		case doubt != "":
@@ -27,7 +28,7 @@ func (p Plan) Check() (notes message.Notes, refusal *verdict.Decision) {
 			note(story + "this deploy replaces it with the older revision " + r.Revision.String())
 		}
 	}
-	return notes, nil
+	return check
 }
 
 func (p Plan) causeOf(r verdict.Replacement) cause.Cause {

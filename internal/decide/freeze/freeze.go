@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
@@ -63,7 +62,7 @@ func RefusalBy(freeze *host.Freeze) *verdict.Decision {
 	if freeze == nil {
 		return nil
 	}
-	return &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(describe(freeze)), Cause: cause.Cause{Kind: cause.Frozen}}
+	return verdict.Refuse(cause.Frozen, describe(freeze))
 }
 
 // Notes name the host's freeze, also to a job that doesn't obey it, unless the job's refusal does that already.

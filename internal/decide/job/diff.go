@@ -14,7 +14,7 @@ import (
 func (p *Plan) TwoGenerations(from, to int) (before, after host.Generation, end *verdict.Decision) {
 	h := p.Host
 	if p.Node.NoSystem {
-		return before, after, refuses("the node has no NixOS system, and only the generations of those can be compared", 0)
+		return before, after, verdict.Refuse(0, "the node has no NixOS system, and only the generations of those can be compared")
 	}
 	after = host.Generation{System: h.BaseOf(h.Running)} // a generation is never a specialisation
 	if after.System == h.Profile {
@@ -33,14 +33,14 @@ func (p *Plan) TwoGenerations(from, to int) (before, after host.Generation, end 
 	}
 	for _, number := range []int{from, to} {
 		if number > 0 && !slices.ContainsFunc(h.Generations, func(g host.Generation) bool { return g.Number == number }) {
-			return before, after, refuses(fmt.Sprintf("the host has no generation %d", number), cause.NoGeneration)
+			return before, after, verdict.Refuse(cause.NoGeneration, fmt.Sprintf("the host has no generation %d", number))
 		}
 	}
 	switch {
 	case before.System == "":
-		return before, after, refuses(fmt.Sprintf("the host has no generation before %d", to), cause.NoGeneration)
+		return before, after, verdict.Refuse(cause.NoGeneration, fmt.Sprintf("the host has no generation before %d", to))
 	case after.System == "":
-		return before, after, refuses("the host runs no NixOS system", 0)
+		return before, after, verdict.Refuse(0, "the host runs no NixOS system")
 	case before.Details.Gone:
 		return before, after, goneGeneration(before)
 	case after.Details.Gone:
@@ -52,5 +52,5 @@ func (p *Plan) TwoGenerations(from, to int) (before, after host.Generation, end 
 }
 
 func goneGeneration(g host.Generation) *verdict.Decision {
-	return refuses(fmt.Sprintf("the system of generation %d is no longer in the host's store", g.Number), cause.NoGeneration)
+	return verdict.Refuse(cause.NoGeneration, fmt.Sprintf("the system of generation %d is no longer in the host's store", g.Number))
 }

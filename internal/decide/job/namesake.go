@@ -14,6 +14,6 @@ func (p *Plan) namesake() *verdict.Decision {
 	if !p.Node.OnlyByName || name == "" || name == p.Host.HostName || name == p.Host.SystemHostName {
 		return nil
 	}
-	return refuses(fmt.Sprintf("the node has this machine's name, but its system is for a host called %s; "+
-		"if you are renaming this machine, set the node's expect.machineId or local = true", host.PlainName(name)), 0)
+	return verdict.Refuse(0, fmt.Sprintf("the node has this machine's name, but its system is for a host called %s; "+
+		"if you are renaming this machine, set the node's expect.machineId or local = true", host.PlainName(name)))
 }

@@ -7,6 +7,8 @@ package job
 type Policy struct {
 	// BringsSystem says that the system comes from the node map. Otherwise the host names it.
 	BringsSystem bool
+	// ReadsHistory says that the probe lists the generations and their history, among which the job finds its target.
+	ReadsHistory bool
 	// Supplies says that the job may build for the host, and copy to it. If a host could name what is copied, it could get
 	// anything from the deployer's store.
 	Supplies bool
@@ -54,7 +56,7 @@ type Policy struct {
 // PolicyOf resolves the kind of job that these options ask for.
 func PolicyOf(o Options) Policy {
 	if o.Rollback != nil {
-		return Policy{IsUrgent: true, RestoresSecrets: true, StepsFollowBootEntry: true}
+		return Policy{ReadsHistory: true, IsUrgent: true, RestoresSecrets: true, StepsFollowBootEntry: true}
 	}
 	isSecretsAlone := o.Goal == GoalSecrets
 	isDeploy := !isSecretsAlone && o.Goal != GoalVisit

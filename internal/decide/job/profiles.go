@@ -98,14 +98,32 @@ func (p *Plan) HostNeeds() []nodemap.Need {
 	return append(p.Node.ProfileNeeds(), p.StepNeeds()...)
 }
 
-// admitProfiles ends the deploy if the host can't have one of the profiles.
-func (p *Plan) admitProfiles() *verdict.Decision {
+// checkProfiles names the profiles that the job leaves out, unless it is refused for one.
+func (p *Plan) checkProfiles() (check verdict.Check) {
+	if p.Goal == GoalSecrets {
+		return check
+	}
+	check.Refusal = p.profileRefusal()
+	if check.Refusal != nil {
+		return check
+	}
+	if len(p.Profiles()) < len(p.Node.Profiles) {
+		check.Notes = check.Notes.Add("only the system is rolled back; to roll back a profile, use --on " + p.Node.Name + "." + p.Node.Profiles[0].Name)
+	}
+	if len(p.DueProfiles()) > 0 && !p.ActivatesProfiles() {
+		check.Notes = check.Notes.Add("only the goal switch activates profiles: " + p.describeProfiles())
+	}
+	return check
+}
+
+// profileRefusal ends the deploy if the host can't have one of the profiles.
+func (p *Plan) profileRefusal() *verdict.Decision {
 	if refusal := p.Rollbacks.SelectionRefusal(p.ActivatesProfiles()); refusal != nil {
 		return refusal
 	}
 	// Nothing here reads the units, so nobody would know whether the host may return to its pool.
 	if p.Node.NoSystem && p.FinishesSteps() && slices.ContainsFunc(p.Host.OpenSteps, func(s host.OpenStep) bool { return s.System != "" }) {
-		return refuses("an earlier deploy of the host's system left unfinished steps; deploy the whole node, or add --no-steps", 0)
+		return verdict.Refuse(0, "an earlier deploy of the host's system left unfinished steps; deploy the whole node, or add --no-steps")
 	}
 	ours := func(g host.Generation) bool {
 		return g.Details.Deployed != nil && g.Details.Deployed.Node == p.Node.Name
@@ -115,22 +133,13 @@ func (p *Plan) admitProfiles() *verdict.Decision {
 	}
 	for _, t := range p.Targets {
 		if err := verdict.ProfileObstacle(t.Profile, p.Host); err != nil {
-			return refuses(message.EndingIn("the profile "+t.Name+" "+err.Error(), p.Host.ProfileNamed(t.Name).Unread), cause.UnfitProfile)
+			return verdict.Refuse(cause.UnfitProfile, message.EndingIn("the profile "+t.Name+" "+err.Error(), p.Host.ProfileNamed(t.Name).Unread))
 		}
 		if refusal := p.Rollbacks.ProfileRefusal(t.Name); refusal != nil {
 			return refusal
 		}
 	}
-	if refusal := p.Rollbacks.RunRefusal(); refusal != nil {
-		return refusal
-	}
-	if len(p.Profiles()) < len(p.Node.Profiles) {
-		p.note("only the system is rolled back; to roll back a profile, use --on " + p.Node.Name + "." + p.Node.Profiles[0].Name)
-	}
-	if len(p.DueProfiles()) > 0 && !p.ActivatesProfiles() {
-		p.note("only the goal switch activates profiles: " + p.describeProfiles())
-	}
-	return nil
+	return p.Rollbacks.RunRefusal()
 }
 
 func (p *Plan) describeProfiles() string {

@@ -2,73 +2,52 @@ package job
 
 import (
 	"fmt"
-	"slices"
+
+	"cmp"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
-	"github.com/deploy-ssh/deploy-ssh/internal/decide/secrets"
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/storepath"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// This file lists the reasons to leave a host alone: [Job.Foregone] has those that need no host, and the two tables below those
+// This file lists the reasons to leave a host alone: [Job.Foregone] has those that need no host, and the two lists below those
 // that its probe shows. Package session refuses the wrong machine, and [Plan.Unmet] and [Plan.movedSincePlan] compare a host with
 // the requirements of steps and with a saved plan.
 
-// refusal is a check that ends a deploy. It applies to every goal that contacts a host, also to secrets, except for those that it names.
-// It also applies to a rollback unless its check lets that pass. Plan.System is empty in a rollback, for secrets alone and before the build.
-type refusal struct {
-	check  func(*Plan) *verdict.Decision
-	except []Goal
+// hostRefusal comes first, because the rest of the plan needs a usable host and a system.
+func (p *Plan) hostRefusal() *verdict.Decision {
+	return cmp.Or(p.unusableHost(), p.Rollbacks.SystemRefusal(p.Host.Chosen, p.Host.Valid), p.unfitForSecrets())
 }
 
-// hostRefusals come first, because the rest of the plan needs a usable host and a system. In each table, the first that applies counts.
-var hostRefusals = []refusal{
-	{check: (*Plan).unusableHost},
-	{check: func(p *Plan) *verdict.Decision { return p.Rollbacks.SystemRefusal(p.Host.Chosen, p.Host.Valid) }},
-	{check: (*Plan).unfitForSecrets},
-}
-
-// planRefusals can ask the whole plan. They are checked again when a system that was built on the host has been read.
-var planRefusals = []refusal{
-	{check: (*Plan).namesake},
-	{check: (*Plan).changesFrozenHost},
-	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.UselessRollback })},
-	{check: func(p *Plan) *verdict.Decision {
-		notes, refusal := p.Colleagues.Check()
-		p.Notes = append(p.Notes, notes...)
-		return refusal
-	}},
-	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.Overwrite })},
-	{check: (*Plan).admitProfiles, except: []Goal{GoalSecrets}},
-	{check: (*Plan).missingSpecialisation},
-	{check: (*Plan).otherPlatform},
-	{check: secretsCheck(func(s *secrets.Plan) secrets.Check { return s.Supply })},
-	{check: func(p *Plan) *verdict.Decision { return p.Reboot.Refusal() }},
-	{check: func(p *Plan) *verdict.Decision { return p.Trial.Refusal() }},
-	{check: func(p *Plan) *verdict.Decision { return p.Entry.Refusal }},
-}
-
-// secretsCheck makes a row of a check that package secrets has made. Its notes count only if no earlier row has refused.
-func secretsCheck(choose func(*secrets.Plan) secrets.Check) func(*Plan) *verdict.Decision {
-	return func(p *Plan) *verdict.Decision {
-		check := choose(&p.Secrets)
-		p.Notes = append(p.Notes, check.Notes...)
-		return check.Refusal
-	}
-}
-
-func (p *Plan) firstRefusal(table []refusal) *verdict.Decision {
-	for _, r := range table {
-		if slices.Contains(r.except, p.Goal) {
-			continue
-		}
-		if end := r.check(p); end != nil {
-			return end
+// check goes through the rules that can refuse a plan, and stops at the first that does. Each applies to every goal and to
+// rollbacks, unless its subject lets those pass. They are asked again when a system that was built on the host has been read.
+func (p *Plan) check() (all verdict.Check) {
+	// Whether steps would act on a frozen host shows later, in [Plan.Unmet].
+	due := freeze.Due{System: !p.IsUpToDate, Secrets: p.Secrets.Due, Restarts: p.Stale.IsDue, BootMaintenance: p.maintainsBoot()}
+	for _, check := range []verdict.Check{
+		{Refusal: p.namesake()},
+		{Refusal: p.Freeze.Refusal(due)},
+		p.Secrets.UselessRollback,
+		p.Colleagues.Check(),
+		p.Secrets.Overwrite,
+		p.checkProfiles(),
+		{Refusal: missingSpecialisation(p.Variant)},
+		{Refusal: otherPlatform(p.Host, p.System)},
+		p.Secrets.Supply,
+		{Refusal: p.Reboot.Refusal()},
+		{Refusal: p.Trial.Refusal()},
+		{Refusal: p.Entry.Refusal},
+	} {
+		all.Notes = append(all.Notes, check.Notes...)
+		all.Refusal = check.Refusal
+		if all.Refusal != nil {
+			break
 		}
 	}
-	return nil
+	return all
 }
 
 func (p *Plan) unusableHost() *verdict.Decision {
@@ -95,23 +74,19 @@ func (p *Plan) unfitForSecrets() *verdict.Decision {
 	return nil
 }
 
-// changesFrozenHost refuses what the probe shows to be due. Steps follow in [Plan.Unmet].
-func (p *Plan) changesFrozenHost() *verdict.Decision {
-	return p.Freeze.Refusal(freeze.Due{System: !p.IsUpToDate, Secrets: p.Secrets.Due, Restarts: p.Stale.IsDue, BootMaintenance: p.maintainsBoot()})
-}
-
-func (p *Plan) missingSpecialisation() *verdict.Decision {
-	if p.Variant.Missing == nil {
+func missingSpecialisation(v verdict.Variant) *verdict.Decision {
+	if v.Missing == nil {
 		return nil
 	}
-	return refuses(p.Variant.Missing.Error(), cause.NoSpecialisation)
+	return verdict.Refuse(cause.NoSpecialisation, v.Missing.Error())
 }
 
-func (p *Plan) otherPlatform() *verdict.Decision {
-	if p.Host.CanRun(p.System.Platform) {
+// otherPlatform lets a system pass that has not been read, as in a rollback and before the build.
+func otherPlatform(h host.Host, s host.System) *verdict.Decision {
+	if h.CanRun(s.Platform) {
 		return nil
 	}
-	return refuses(fmt.Sprintf("the system is for %s, but the host is %s", p.System.Platform, p.Host.Machine), cause.OtherPlatform)
+	return verdict.Refuse(cause.OtherPlatform, fmt.Sprintf("the system is for %s, but the host is %s", s.Platform, h.Machine))
 }
 
 // Preamble is what a run has learned about a node before it turns to the host. Each text is empty if it doesn't apply.
@@ -134,9 +109,9 @@ func (j *Job) Foregone(p Preamble) *verdict.Decision {
 	case j.Node.EvalError != "":
 		return ends(verdict.EvalFailed, j.Node.EvalError)
 	case refusal != "" && (j.Goal != GoalBuild || len(j.Node.Payload()) == 0):
-		return refuses(refusal, cause.Unhonoured)
+		return verdict.Refuse(cause.Unhonoured, refusal)
 	case takesSteps && j.Node.PutAmongSecrets() != nil:
-		return refuses(j.Node.PutAmongSecrets().Error(), cause.Unhonoured)
+		return verdict.Refuse(cause.Unhonoured, j.Node.PutAmongSecrets().Error())
 	case p.Unbuilt != nil && !p.Elsewhere:
 		return ends(verdict.BuildFailed, p.Unbuilt)
 	case p.Offline != "":
@@ -161,8 +136,4 @@ func (j *Job) Foregone(p Preamble) *verdict.Decision {
 
 func ends(v verdict.Verdict, reason ...any) *verdict.Decision {
 	return new(v.Because(reason...))
-}
-
-func refuses[T string | message.Text](reason T, kind cause.Kind) *verdict.Decision {
-	return &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(reason), Cause: cause.Cause{Kind: kind}}
 }

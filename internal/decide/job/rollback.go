@@ -97,14 +97,10 @@ func (p *Plan) untouched() *Plan {
 	idle.Targets = p.Targets
 	idle.Variant = verdict.Variant{Name: p.Host.Specialisation, System: p.Host.Running}
 	idle.IsUpToDate = true
-	idle.Containers = idle.decideContainers()
-	idle.Stale = idle.decideStale()
 
 	end, notes := p.Rollbacks.EndUntouched()
-	idle.End = end
-	idle.Detail = "has nothing to undo"
-	idle.Notes = idle.Notes.Add(notes...)
-	return idle
+	idle.Admission = Admission{End: end, Detail: "has nothing to undo", Notes: idle.Notes.Add(notes...)}
+	return idle.withoutChanges()
 }
 
 // TargetToProbe returns the target of a rollback if a probe at this time has examined another system, and so must be repeated.

@@ -33,6 +33,15 @@ func (p *Plan) interrupted() bool {
 	return arrived && slices.ContainsFunc(h.OpenSteps, func(s host.OpenStep) bool { return s.System == p.ToBoot() })
 }
 
+// dueSteps are those that the job takes if their `when` passes.
+func (p *Plan) dueSteps() (before, after []nodemap.Step) {
+	if !p.HasSteps() {
+		return nil, nil
+	}
+	node := p.Upgrades.WithDueBackups(p.withRedone())
+	return steps.Due(node, steps.Before, p.Work, p.Steps), steps.Due(node, steps.After, p.Work, p.Steps)
+}
+
 // withRedone is the node, whose steps before the activation are due in any case if another deploy has overwritten their work.
 // So are the health checks that judge a changed secret.
 func (p *Plan) withRedone() nodemap.Node {

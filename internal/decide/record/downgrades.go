@@ -93,7 +93,7 @@ func (r Outcome) tellAboutData(result *report.Result, c advice.Case) {
 	case len(found.ByReboot)+len(leftByReboot) > 0 && p.Goal.Boots():
 		lines = lines.Add("the boot entry stays old, because " + cmp.Or(string(lastOrZero[EntryWithheld](r.Record)), r.EntryObstacle(), "it could not be checked"))
 	}
-	if p.Rollback == nil && !p.Upgrades.NeedsComparison && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
+	if p.Policy.MayBeUndone && !p.Upgrades.NeedsComparison && r.seenAfter() && r.Last().BaseOf(r.Last().Running) == p.ToBoot() {
 		result.Upgrades = p.Comparison.Brought
 		found.Made = slices.DeleteFunc(slices.Clone(result.Upgrades), func(u upgrade.Upgrade) bool { return !u.Downgrade })
 	}

@@ -156,6 +156,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	builders := diagnosis.Builders(v, d.Reason.Whole())
 	obstacle := r.obstacle(d)
 	login, _ := r.failure().(LoggedIn)
+	hasLeftItsTarget := p.Rollback != nil && v == verdict.RolledBack
 	switch {
 	case d.Cause.Kind == cause.UnusedKernels && p.Host.BootEntry != p.Host.Profile: // one of them may be what the host boots
 		return cause.Cause{Kind: cause.BootFull}
@@ -163,9 +164,9 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 		return cause.Cause{Kind: r.unapprovedLogin(v)}
 	case r.RolledBackALockOut():
 		return cause.Cause{Kind: cause.LockOutSentBack}
-	case p.Rollback != nil && v == verdict.RolledBack && slices.Contains(rescues, d.Cause.Kind):
+	case hasLeftItsTarget && slices.Contains(rescues, d.Cause.Kind):
 		return cause.Cause{Kind: cause.TargetRescued}
-	case p.Rollback != nil && v == verdict.RolledBack && d.Cause.Kind == 0:
+	case hasLeftItsTarget && d.Cause.Kind == 0:
 		return cause.Cause{Kind: cause.TargetLockedOut}
 	case d.Cause.Kind != 0:
 	case v == verdict.Superseded && r.earlierGuardHasActed():

@@ -188,7 +188,7 @@ func (r Outcome) checkFailed() bool {
 
 // nextTarget is where a rollback would go after a deploy or rollback that has tried this system or package.
 func (r Outcome) nextTarget(history verdict.History, tried string) verdict.Destination {
-	if r.plan.Rollback != nil {
+	if !r.plan.Policy.MayBeUndone {
 		return history.Before(tried)
 	}
 	return history.Rollback
@@ -199,7 +199,7 @@ func (r Outcome) rollbackTarget() verdict.Rollback {
 	switch a := r.assessment(); {
 	case a.History == nil:
 		return verdict.Rollback{}
-	case r.plan.Rollback != nil:
+	case !r.plan.Policy.MayBeUndone:
 		return verdict.RollbackTo(r.leftHost(), r.nextTarget(*a.History, r.plan.ToBoot()))
 	default:
 		return a.Rollback

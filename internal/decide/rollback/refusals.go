@@ -17,10 +17,6 @@ import (
 
 // This file has the reasons to leave a host alone. Each function returns nil if the rollback may go on.
 
-func refuse(kind cause.Kind, reason ...any) *verdict.Decision {
-	return &verdict.Decision{Verdict: verdict.Refused, Reason: message.Of(reason...), Cause: cause.Cause{Kind: kind}}
-}
-
 // SystemRefusal refuses a system that has nowhere to go. The probe has examined one system in the host's store, and found it
 // complete or not.
 func (p Plan) SystemRefusal(examined string, isComplete bool) *verdict.Decision {
@@ -35,9 +31,9 @@ func (p Plan) SystemRefusal(examined string, isComplete bool) *verdict.Decision 
 	case t.To.System != examined:
 		return new(verdict.Locked.Because("the host's generations changed while deploy-ssh was reading them"))
 	case !isComplete:
-		return refuse(cause.NoGeneration, fmt.Sprintf("%s (%s) is incomplete in the host's store, or the store did not answer", t.name(), t.To.System))
+		return verdict.Refuse(cause.NoGeneration, fmt.Sprintf("%s (%s) is incomplete in the host's store, or the store did not answer", t.name(), t.To.System))
 	case err != nil:
-		return refuse(cause.NoGeneration, fmt.Sprintf("%s of the host: %v", t.name(), err))
+		return verdict.Refuse(cause.NoGeneration, fmt.Sprintf("%s of the host: %v", t.name(), err))
 	}
 	return nil
 }
@@ -47,9 +43,9 @@ func (p Plan) SelectionRefusal(goalActivatesProfiles bool) *verdict.Decision {
 	hasOnlyProfiles := p.in.Request != nil && p.System == nil
 	switch {
 	case len(p.Profiles) > 1 && p.in.Request.TakesOnePart(p.in.Node):
-		return refuse(cause.WhichProfile, "the node has several profiles; choose the one to roll back, for example --on "+p.in.Node+"."+p.Profiles[0].Profile)
+		return verdict.Refuse(cause.WhichProfile, "the node has several profiles; choose the one to roll back, for example --on "+p.in.Node+"."+p.Profiles[0].Profile)
 	case hasOnlyProfiles && !goalActivatesProfiles:
-		return refuse(0, "--goal doesn't apply to the rollback of a profile; leave it out")
+		return verdict.Refuse(0, "--goal doesn't apply to the rollback of a profile; leave it out")
 	}
 	return nil
 }
@@ -60,7 +56,7 @@ func (p Plan) ProfileRefusal(name string) *verdict.Decision {
 	case !hasTarget:
 		return nil
 	case t.Unread != "":
-		return refuse(cause.UnfitProfile, message.EndingIn("the profile "+name+" can't be read: "+t.Unread, t.Unread))
+		return verdict.Refuse(cause.UnfitProfile, message.EndingIn("the profile "+name+" can't be read: "+t.Unread, t.Unread))
 	case t.To.Generation == 0:
 		return p.lacksTarget(t)
 	}
@@ -79,20 +75,20 @@ func (p Plan) RunRefusal() *verdict.Decision {
 func (p Plan) lacksTarget(t Target) *verdict.Decision {
 	switch named := p.in.Request.Generation(p.in.Node); {
 	case t.obstacle != 0:
-		return refuse(cause.NotUndone, t.describeObstacle())
+		return verdict.Refuse(cause.NotUndone, t.describeObstacle())
 	case named > 0:
-		return refuse(cause.NoGeneration, fmt.Sprintf("%s has no generation %d (deploy-ssh generations lists them)", t.owner(), named))
+		return verdict.Refuse(cause.NoGeneration, fmt.Sprintf("%s has no generation %d (deploy-ssh generations lists them)", t.owner(), named))
 	case t.History.Ambiguous:
-		return refuse(cause.NoGeneration, fmt.Sprintf("the host runs an older generation than its default, %d, and deploy-ssh can't tell which of the two you want to keep", t.Generation))
+		return verdict.Refuse(cause.NoGeneration, fmt.Sprintf("the host runs an older generation than its default, %d, and deploy-ssh can't tell which of the two you want to keep", t.Generation))
 	case t.History.OtherProfile != "":
-		return refuse(cause.NoGeneration, fmt.Sprintf("the host's earlier systems are in the profile %q, and its own generations may be much older; "+
+		return verdict.Refuse(cause.NoGeneration, fmt.Sprintf("the host's earlier systems are in the profile %q, and its own generations may be much older; "+
 			"roll back with the tool that manages that profile, or choose a generation with --to", t.History.OtherProfile))
 	}
 	reason := []string{t.owner() + " has no earlier generation to roll back to"}
 	for _, g := range t.candidates() {
 		reason = append(reason, fmt.Sprintf("generation %d %s", g.Number, t.History.Fates[g.System].Predicate()))
 	}
-	return refuse(cause.NoGeneration, strings.Join(reason, "; "))
+	return verdict.Refuse(cause.NoGeneration, strings.Join(reason, "; "))
 }
 
 func (t Target) describeObstacle() string {
@@ -174,11 +170,11 @@ func (p Plan) UnclearRun() *verdict.Decision {
 	}
 	switch newest := r.Decision.Newest; {
 	case newest.ID == "":
-		return refuse(r.Decision.Refusal, reason)
+		return verdict.Refuse(r.Decision.Refusal, reason)
 	case newest.Selected == "": // it has another name on each host
-		return refuse(r.Decision.Refusal, reason, fmt.Sprintf("; an earlier release deployed last, on %s; to undo that, leave out --run", report.When(newest.Time)))
+		return verdict.Refuse(r.Decision.Refusal, reason, fmt.Sprintf("; an earlier release deployed last, on %s; to undo that, leave out --run", report.When(newest.Time)))
 	default:
-		end := refuse(r.Decision.Refusal, reason, fmt.Sprintf("; the newest run is %s of %s, as %s shows", newest.ID, report.When(newest.Time), newest.Node))
+		end := verdict.Refuse(r.Decision.Refusal, reason, fmt.Sprintf("; the newest run is %s of %s, as %s shows", newest.ID, report.When(newest.Time), newest.Node))
 		end.Cause.Subject = newest.ID
 		return end
 	}
@@ -191,11 +187,11 @@ func (p Plan) EndUntouched() (end *verdict.Decision, notes []string) {
 	switch p.in.action(t) {
 	case lastchange.Refuse:
 		if p.in.Request.Evidence.Attempt == nil {
-			return refuse(0, "no host answered when the rollback looked for the last change; run it again"), nil
+			return verdict.Refuse(0, "no host answered when the rollback looked for the last change; run it again"), nil
 		}
-		return refuse(cause.MissedAll, "the last deploy changed no host, so it is unclear what to roll back"), nil
+		return verdict.Refuse(cause.MissedAll, "the last deploy changed no host, so it is unclear what to roll back"), nil
 	case lastchange.RefuseRotation:
-		end = refuse(cause.Rotated, "the last change replaced secrets, and the host has not kept their old values")
+		end = verdict.Refuse(cause.Rotated, "the last change replaced secrets, and the host has not kept their old values")
 		end.Cause.Subject = undoing(p.in.Request.Decision.Earlier)
 		return end, nil
 	case lastchange.Stay:

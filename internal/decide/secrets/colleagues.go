@@ -97,7 +97,7 @@ func (in *Inputs) spared() []string {
 }
 
 // checkOverwrite refuses a deploy that would undo a colleague's change. A missing secret is filled in even with a revoked value.
-func (in *Inputs) checkOverwrite() (check Check) {
+func (in *Inputs) checkOverwrite() (check verdict.Check) {
 	theirs := in.theirRecord()
 	if theirs == nil {
 		return check

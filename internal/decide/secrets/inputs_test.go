@@ -173,7 +173,7 @@ func flags(values map[string]bool) string {
 }
 
 // outcome has a check's notes and its refusal, one on each line.
-func outcome(c Check) string {
+func outcome(c verdict.Check) string {
 	lines := c.Notes.Whole()
 	if c.Refusal != nil {
 		lines = append(lines, string(c.Refusal.Verdict)+": "+c.Refusal.Reason.Whole())

@@ -67,14 +67,14 @@ func (in *Inputs) stayingMissing() (names []string) {
 
 // checkUselessRollback refuses a rollback that would change nothing. Its target is the running generation, for the sake of the
 // old values, but a boot entry doesn't bring those back, and a reboot loses them.
-func (in *Inputs) checkUselessRollback() Check {
+func (in *Inputs) checkUselessRollback() verdict.Check {
 	undoesLastDeploy := in.Job.Restores && !in.Job.NamesGeneration
 	onlySecretsChanged := in.Host.canRestoreInPlace() && in.System.IsRunning
 	keepsNewValues := in.System.Boots && !in.restores()
 	if undoesLastDeploy && onlySecretsChanged && keepsNewValues {
-		return Check{Refusal: refusal(onlySecretsChangedReason, cause.Cause{})}
+		return verdict.Check{Refusal: refusal(onlySecretsChangedReason, cause.Cause{})}
 	}
-	return Check{}
+	return verdict.Check{}
 }
 
 // RollBackAlone reports whether a failed deploy rolls back only the secrets, on a host that has kept old values for this system.

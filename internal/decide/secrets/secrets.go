@@ -47,17 +47,9 @@ type Plan struct {
 
 	// UselessRollback refuses a rollback that can't undo the last deploy, Overwrite a deploy that would undo a colleague's
 	// change, and Supply one that would leave a service without its secret.
-	UselessRollback, Overwrite, Supply Check
+	UselessRollback, Overwrite, Supply verdict.Check
 
 	in Inputs
-}
-
-// Check is the result of a rule that can refuse a deploy.
-type Check struct {
-	// Notes count whether or not it refuses.
-	Notes message.Notes
-	// Refusal is nil if the deploy may go on.
-	Refusal *verdict.Decision
 }
 
 // Decide returns the secrets' part of a host's plan.

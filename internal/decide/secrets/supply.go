@@ -7,21 +7,22 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
 // This file makes sure that services get the secrets that they need. Without one, systemd skips a service, and no unit fails.
 
 // checkSupply refuses a deploy that would take a service's secret away, or bring a system without its secrets.
-func (in *Inputs) checkSupply() Check {
+func (in *Inputs) checkSupply() verdict.Check {
 	needed := in.System.Needs
 	switch {
 	case in.Job.NoSecrets:
-		return Check{}
+		return verdict.Check{}
 	case in.Job.Alone: // a secret that is missing already must not hold back the others
 		needed = without(in.Host.Needs.All, slices.Concat(in.Host.Needs.Missing, in.spared()))
 	case !in.System.Starts && !in.System.Boots:
-		return Check{}
+		return verdict.Check{}
 	case in.Job.Restores:
 		return in.checkRollbackSupply()
 	}
@@ -29,13 +30,13 @@ func (in *Inputs) checkSupply() Check {
 		return in.checkHostSupply(needed)
 	}
 	if names := Undeclared(in.Node, needed); len(names) > 0 {
-		return Check{Refusal: refusal(undeclaredReason(names), cause.Cause{Kind: cause.UndeclaredSecrets})}
+		return verdict.Check{Refusal: refusal(undeclaredReason(names), cause.Cause{Kind: cause.UndeclaredSecrets})}
 	}
-	return Check{}
+	return verdict.Check{}
 }
 
 // checkHostSupply is the same rule for a run that has only the secrets that are already on the host.
-func (in *Inputs) checkHostSupply(needed []string) (check Check) {
+func (in *Inputs) checkHostSupply(needed []string) (check verdict.Check) {
 	present := in.Host.Present
 	rebootClears := in.System.Reboots && len(present) > 0
 	if rebootClears {
@@ -50,9 +51,9 @@ func (in *Inputs) checkHostSupply(needed []string) (check Check) {
 
 // checkRollbackSupply refuses a rollback whose target needs a secret that neither the host nor the map has. A service that is
 // already down without it gets no worse, and one that the rollback doesn't start leaves time to bring the secret back.
-func (in *Inputs) checkRollbackSupply() Check {
+func (in *Inputs) checkRollbackSupply() verdict.Check {
 	if in.System.IsRunning && !in.System.Reboots {
-		return Check{}
+		return verdict.Check{}
 	}
 	needed := in.System.RollbackNeeds.All
 	if in.isLiveRollback() {
@@ -71,9 +72,9 @@ func (in *Inputs) checkRollbackSupply() Check {
 	}
 	names := sortedSet(Undeclared(in.Node, needed))
 	if len(names) == 0 {
-		return Check{}
+		return verdict.Check{}
 	}
-	return Check{Refusal: refusal(in.targetLacksReason(names), cause.Cause{Kind: cause.RollbackSecrets, Subject: in.System.RollbackMap})}
+	return verdict.Check{Refusal: refusal(in.targetLacksReason(names), cause.Cause{Kind: cause.RollbackSecrets, Subject: in.System.RollbackMap})}
 }
 
 func (in *Inputs) onlyIdleUnitsNeed(name string) bool {

@@ -49,7 +49,7 @@ func (s *System) Probe() string {
 		extras = append(extras, probe.WithTrial())
 	}
 	switch {
-	case p.Rollback != nil:
+	case p.Policy.ReadsHistory:
 		return probe.ObserveEarlier(p.Rollback.Generation(p.Node.Name), s.Examine, extras...)
 	case p.Settings.KeptNewest() > 0 || p.MayTrial() || p.HasBackups():
 		return probe.ObserveAll(p.ToBoot(), extras...)
