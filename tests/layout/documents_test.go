@@ -91,7 +91,7 @@ func TestDocumentsNameWhatIsThere(t *testing.T) {
 				if !strings.Contains(tests, "func "+word+"(") {
 					t.Errorf("%s names %s, but no such test is there", document, word)
 				}
-			case of != nil && (of[1] == "system" || of[1] == "systemd") && of[2][:1] == strings.ToLower(of[2][:1]): // an option of NixOS or systemd
+			case of != nil && slices.Contains([]string{"boot", "system", "systemd"}, of[1]) && of[2][:1] == strings.ToLower(of[2][:1]): // an option of NixOS or systemd
 			case of != nil && sources[of[1]] != "" && !there():
 				named++
 				if name := of[2]; !declared(sources[of[1]], name) || of[4] != "" && !declared(sources[of[1]], of[4]) {

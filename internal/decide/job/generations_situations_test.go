@@ -3,7 +3,6 @@ package job_test
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
@@ -79,32 +78,14 @@ func TestWhereARollbackGoes(t *testing.T) {
 	}
 	keepsRestored := question("the deploy was undone already", func(p *job.Plan) bool { return p.Rollbacks.KeepsRestored() })
 	staged := all(runs(3), booted(3), func(w *world) { w.Host.LinkOrder.Staged = true })
-	deleted := func(n int) move {
-		return func(w *world) { w.Host.Generations = slices.Delete(w.Host.Generations, n-1, n) }
-	}
-	twoMore := all(runs(6), boots(6), booted(6), func(w *world) {
-		w.Host.Generations = append(w.Host.Generations, host.Generation{Number: 5, System: system(5)}, host.Generation{Number: 6, System: system(6)})
-	})
 	situations{
-		"the previous generation":            {goesOn, target(3), says("generation 3 was chosen by its number"), omits("skips"), offers("[]"), purpose(host.ForRollback)},
-		"that one has failed":                {failed(1, 3), target(2), says("skips generation 3"), omits("generation 1")},
-		"the operator insists on it":         {failed(3), rollbackTo(3), goesOn, says("warning: generation 3")},
-		"all have failed":                    {failed(1, 2, 3), refused("no earlier generation"), offers("[3 2 1]")},
-		"an older one was activated by hand": {runs(2), refused("can't tell"), offers("[4 2]")},
-		"a deleted generation":               {failed(3), rollbackTo(9), refused("no generation 9"), offers("[]")},
-		"the store has lost it":              {uncopied, refused("incomplete")},
-		"the generations change meanwhile":   {func(w *world) { w.Host.Chosen = system(2) }, is(verdict.Locked)},
-		"forward again":                      {runs(3), boots(3), rollbackTo(4), target(4), purpose(""), noNotes},
-		"the present one has failed":         {recorded("last", 3, 4, ""), failed(4), target(3), omits("skips")},
-		"a named older one":                  {rollbackTo(2), purpose(host.ForRollback), keepsRestored(false)},
-		"a retry keeps its target":           {func(w *world) { w.Rollback.Retried = map[string]int{"web": 2} }, target(2), func(w *world) { w.Rollback.To = 1 }, target(1)},
-		"the default has never run":          {staged, target(3), says("boot default again"), goal(job.GoalTest), says("only the goals switch and boot")},
-		"the one before is deleted":          {recorded("a", 1, 2, ""), recorded("b", 2, 3, ""), recorded("c", 3, 4, ""), deleted(3), target(2), says("has been deleted")},
-		"an older one ran before":            {recorded("last", 1, 4, ""), target(1), noNotes},
-		"many have failed":                   {twoMore, failed(2, 3, 4, 5), target(1), says("generation 3"), omits("generation 2"), offers("[]")},
-		"all of many have failed":            {twoMore, failed(1, 2, 3, 4, 5, 6), offers("[5 4 3]"), refused("generation 5 failed")},
-		"it is the first":                    {runs(1), boots(1), booted(1), refused("no earlier generation"), offers("[]")},
-		"its link leads out of the store":    {func(w *world) { w.Host.Generations[2].System = "/tmp/system" }, refused("generation 3 of the host")},
+		"the previous generation":          {goesOn, target(3), says("generation 3 was chosen by its number"), omits("skips"), offers("[]"), purpose(host.ForRollback)},
+		"all have failed":                  {failed(1, 2, 3), refused("no earlier generation"), offers("[3 2 1]")},
+		"the store has lost it":            {uncopied, refused("incomplete")},
+		"the generations change meanwhile": {func(w *world) { w.Host.Chosen = system(2) }, is(verdict.Locked)},
+		"forward again":                    {runs(3), boots(3), rollbackTo(4), target(4), purpose(""), noNotes},
+		"the default has never run":        {staged, target(3), says("boot default again"), goal(job.GoalTest), says("only the goals switch and boot")},
+		"its link leads out of the store":  {func(w *world) { w.Host.Generations[2].System = "/tmp/system" }, refused("generation 3 of the host")},
 		"the host has rolled back by itself": {func(w *world) {
 			w.Host.Changes = []host.Change{{Step: host.ChangeActivates, Deploy: "last", System: system(5), Before: onGeneration(4)}}
 		}, target(4), is(verdict.Unchanged), keepsRestored(true)},

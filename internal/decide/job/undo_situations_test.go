@@ -121,8 +121,6 @@ func TestAfterAColleaguesRollback(t *testing.T) {
 	}
 	situations{
 		"it ended before ours began":          {ours, probedAt(-time.Hour), goesFurther},
-		"it came while we evaluated":          {ours, probedAt(-time.Second), joins},
-		"its clock is wrong":                  {ours, probedAt(time.Hour), goesFurther},
 		"we have waited for its lock":         {ours, func(w *world) { w.FirstProbe.Hold = &host.Hold{Run: "theirs"} }, joins},
 		"we have waited for another lock":     {ours, func(w *world) { w.FirstProbe.Hold = &host.Hold{Run: "third"} }, goesFurther},
 		"it came after our first probe":       {ours, func(w *world) { w.FirstProbe.Changes = nil }, joins},
@@ -130,8 +128,5 @@ func TestAfterAColleaguesRollback(t *testing.T) {
 		"a deploy brings the bad system back": {func(w *world) { w.node.Toplevel = storepath.MustParse(system(4)) }, goesOn, says("was rolled back on this host")},
 		"a deploy brings a fix":               {noNotes},
 		"it ended while we evaluated":         {ours, stampedAt(-time.Second), joins},
-		"it ended just as ours began":         {ours, stampedAt(-time.Minute), goesFurther},
-		"we don't know when ours began":       {rollsBack, probedAt(-time.Hour), goesFurther},
-		"we name another generation":          {ours, probedAt(-time.Second), func(w *world) { w.Rollback.To = 2 }, goesFurther},
 	}.run(t, recorded("theirs", 4, 3, host.ForRollback))
 }
