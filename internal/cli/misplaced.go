@@ -42,6 +42,8 @@ func misplaced(cmd *cobra.Command, a arguments, line []string) error {
 		case f.Value.Type() == "bool" && len(nodes) > 0 && (word == "true" || word == "false") && !has(cmd, inspectsMap),
 			f.value == f.NoOptDefVal && pasted.IsModeOf(f.Name, word):
 			return fmt.Errorf("the value of --%s needs an equals sign: write --%[1]s=%s", f.Name, word)
+		case f.Name == "freeze" && f.value == f.NoOptDefVal && strings.Contains(word, " "):
+			return fmt.Errorf("the reason of --freeze needs an equals sign: write --freeze=%s", shell.Line(word))
 		case f.Name == "sudo" && len(nodes) > 0 && !cmd.HasParent():
 			return errors.New("unlike in deploy-rs, --sudo takes no command; for doas or run0, write --elevate PROGRAM")
 		case f.Name == "keep-result" && f.value == f.NoOptDefVal && (len(nodes) > 0 || word == a.ref && nodemap.IsFlake(word) && word != "."):
@@ -67,7 +69,7 @@ func (f flagWithWords) mayLoseValue() bool {
 	switch word := f.words[0]; f.Name {
 	case "exclude", "replace":
 		return !isRef(word)
-	case "run":
+	case "run", "freeze":
 		return f.value == f.NoOptDefVal
 	case "keep-result":
 		return f.value == f.NoOptDefVal && word != "." && word != "apply" && !isGoal(word) && !strings.Contains(word, "#")

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
@@ -39,7 +40,12 @@ func (d planPrompt) agree(ctx context.Context, plan []report.Planned, run *pipel
 			changing = append(changing, n.Node)
 		}
 	}
-	if len(changing) > 0 && ctx.Err() == nil {
+	text := question(d.verb, changing)
+	if run.FreezesFirst() {
+		text = questionWithFreeze(nodemap.Names(run.Nodes), changing)
+	}
+	hasWork := len(changing) > 0 || run.FreezesFirst()
+	if hasWork && ctx.Err() == nil {
 		if pace := describeRollout(run.Rollout, run.Budget(), plan, changing); pace != "" {
 			fmt.Fprint(tty, screen.Flow("", pace, "  ", widthOf(tty)))
 		}
@@ -49,7 +55,7 @@ func (d planPrompt) agree(ctx context.Context, plan []report.Planned, run *pipel
 			choices += "/b"
 			fmt.Fprint(tty, screen.Flow("", "Answer b to build on "+screen.NodeSpans(unbuilt)+" first, and see the whole plan.", "", widthOf(tty)))
 		}
-		answer := askChoice(ctx, tty, question(d.verb, changing), choices)
+		answer := askChoice(ctx, tty, text, choices)
 		if answer == "y" || (answer == "b" && len(unbuilt) > 0) {
 			out.began = out.began.Add(time.Since(began)) // the time that a person takes is not the run's
 			resume()
@@ -63,12 +69,12 @@ func (d planPrompt) agree(ctx context.Context, plan []report.Planned, run *pipel
 	// A host that has rolled back by itself must note this rollback, or no later one would go further. And only the run
 	// gives a health check its time. The plan binds the run.
 	needsRun := slices.ContainsFunc(plan, func(n report.Planned) bool { return n.KeepsRestored || n.MayBeUnwell })
-	if needsRun && len(changing) == 0 && ctx.Err() == nil {
+	if needsRun && !hasWork && ctx.Err() == nil {
 		resume()
 		return nil
 	}
 	out.keepFailures(plan, ctx.Err() != nil)
-	return d.end(ctx, summary, len(changing) > 0)
+	return d.end(ctx, summary, hasWork)
 }
 
 // end ends a run that has not got a yes, or had nothing to ask about.
@@ -128,11 +134,26 @@ func (d planPrompt) onTerminal() *output {
 	return newOutput(p, false, true, false)
 }
 
-func question(verb pipeline.Verb, nodes []string) string {
-	what := nodes[0]
-	if len(nodes) > 1 {
-		what = "these " + report.Counted(len(nodes), "node")
+func describeNodes(nodes []string) string {
+	if len(nodes) == 1 {
+		return nodes[0]
 	}
+	return "these " + report.Counted(len(nodes), "node")
+}
+
+// questionWithFreeze is for rollback --freeze, which also freezes the hosts that stay as they are.
+func questionWithFreeze(selected, changing []string) string {
+	switch len(changing) {
+	case 0:
+		return "Freeze " + describeNodes(selected) + "?"
+	case len(selected):
+		return "Freeze and roll back " + describeNodes(selected) + "?"
+	}
+	return "Freeze " + describeNodes(selected) + ", and roll back " + report.Some(changing) + "?"
+}
+
+func question(verb pipeline.Verb, nodes []string) string {
+	what := describeNodes(nodes)
 	switch verb {
 	case pipeline.Rollback:
 		return "Roll back " + what + "?"

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -18,12 +20,15 @@ func newRollback(p Process) *cobra.Command {
 		Short: "Undo a deploy, or roll hosts back to an earlier system",
 		Long: `Returns each node that you name to its last good system, and makes that the boot default.
 Without names, it undoes the last change, whoever made it, on the hosts that have it; tags,
-globs and --all only select the hosts to consider. Run it again to go further back. It
+globs and --all only select the hosts to consider. Run it again to go further back. With
+--to COMMIT, each selected host returns to the system that it had at that commit. A rollback
 restores no data and doesn't change your flake, so revert the bad commit afterwards.`,
 		Example: `  deploy-ssh rollback web                   back to its last good system
   deploy-ssh rollback                       undo the fleet's last change
   deploy-ssh rollback --run                 undo this machine's last deploy
   deploy-ssh rollback web --to 41           return to generation 41
+  deploy-ssh rollback --all --to 181abb28   return the fleet to that commit
+  deploy-ssh rollback web --freeze          and keep deploys away from web
   deploy-ssh rollback web.home              roll back only the profile home
   deploy-ssh rollback web --force-unlock    stop a deploy that hangs
   deploy-ssh rollback --target-host HOST    roll back without the flake`,
@@ -41,6 +46,9 @@ restores no data and doesn't change your flake, so revert the bad commit afterwa
 				return usageError{fmt.Errorf("rollback has no --goal %s, because earlier generations are on the host already", f.job.Goal)}
 			}
 			f.takeArguments(cmd, args)
+			if f.back.Commit != "" && !f.given("target-host") && !f.retry && !f.source.Combined {
+				f.accept = func(m nodemap.Map) error { return cmp.Or(f.checkFolder(p, m), f.requireSelection(m)) }
+			}
 			return f.deploy(cmd.Context(), p)
 		},
 	}
@@ -51,7 +59,8 @@ restores no data and doesn't change your flake, so revert the bad commit afterwa
 	f.addReplace()
 	f.addNoSecrets("don't upload missing secrets, and roll back even if the target needs them")
 	cmd.Flags().Lookup("goal").Usage = "how far to go: dry-activate, test, boot or switch"
-	cmd.Flags().Var(count{&f.back.Generation, 1}, "to", "roll back to this `GENERATION` number (default: the last good one before the present system)")
+	cmd.Flags().Var(rollbackTarget{&f.back}, "to", "roll back to `TARGET`: a generation's number, or a commit such as 181abb28 or HEAD~3 (default: the last good system before the present one)")
+	cmd.Flags().VarPF(freezeFirst{&f.back}, "freeze", "", "first freeze the selected hosts, so that no deploy undoes the rollback; `REASON` tells your colleagues why").NoOptDefVal = withoutReason
 	cmd.Flags().String("run", "", "undo this machine's last deploy that changed a host, or `RUN`: the name of any machine's run, or a report file")
 	cmd.Flags().Lookup("run").NoOptDefVal = lastRun
 	cmd.Flags().BoolVar(&f.back.TakeOver, "force-unlock", false, "take the lock from a deploy that is in progress instead of waiting, and stop its switch; that deploy makes no further changes")

@@ -35,6 +35,8 @@ func (f *mapFlags) checkRun(args []string) error {
 		return errors.New("--run= is empty; expected the name of a run or a report file")
 	case value == lastRun && stray >= 0:
 		return fmt.Errorf("--run takes its value after an equals sign: %s", shell.Line("--run="+args[stray]))
+	case pipeline.IsHash(value):
+		return fmt.Errorf("--run takes a run, but %s is a commit\n  to return to it, write --to %[1]s; to return to the one before it, --to %[1]s~", value)
 	case f.given("to"):
 		return errors.New("--run can't be used with --to: the run decides each host's generation")
 	case f.retry:

@@ -24,6 +24,8 @@ func TestMistakesWithRun(t *testing.T) {
 		"--run --retry-failed":         "doesn't need --retry-failed",
 		"--run 20260131T120000.000Z-1": "--run=20260131T120000.000Z-1",
 		"--run ./ci/run.jsonl":         "--run=./ci/run.jsonl",
+		"--run=181abb28":               "write --to 181abb28;",
+		"--to 20260131T120000.000Z-1":  "write --run=20260131T120000.000Z-1",
 		"--run=yesterday":              "neither a file nor",
 		"--run=DIR":                    "not a report",
 		"--run=DIR/stream":             "not a report",

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"cmp"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/freeze"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/record"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
@@ -19,6 +21,8 @@ import (
 type FreezeOptions struct {
 	Lift   bool
 	Reason string
+	// Time dates the freeze; zero for the present.
+	Time time.Time
 }
 
 // freezeReading shows who a host is, its freeze and its lock. It asks neither systemd nor Nix, which may hang in an emergency.
@@ -35,7 +39,7 @@ func (w Visit) Freeze(ctx context.Context, o FreezeOptions) report.Frozen {
 			return
 		}
 		r.Before = w.Record.Plan().Host.Freeze
-		e := record.FreezeSet{Wanted: w.Record.Plan().Freeze.After(freeze.Order{Lift: o.Lift, Reason: o.Reason, By: w.job.Deployer(), At: time.Now()})}
+		e := record.FreezeSet{Wanted: w.Record.Plan().Freeze.After(freeze.Order{Lift: o.Lift, Reason: o.Reason, By: w.job.Deployer(), At: cmp.Or(o.Time, time.Now())})}
 		script := liftScript(w.job.Deployer(), time.Now())
 		if e.Wanted != nil {
 			script = freezeScript(e.Wanted)

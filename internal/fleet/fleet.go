@@ -18,6 +18,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/ssh"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/tocommit"
 )
 
 // Fleet is how a verb treats the nodes of a map.
@@ -42,6 +43,8 @@ type Fleet struct {
 	Lockout func(node string) report.Result
 	// MayHaveForgotten, if not nil, reports whether the deployer may have lost the report that Lockout would find.
 	MayHaveForgotten func(node string) bool
+	// RecordsOfOthers, if not nil, reads the hosts that a rollback to a commit has not selected.
+	RecordsOfOthers func() []tocommit.Records
 	// Evaluation is nil unless other machines evaluate systems.
 	Evaluation *Evaluation
 	// Emit receives the records, one at a time and in order.

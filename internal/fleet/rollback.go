@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/rollout"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/tocommit"
 )
 
 // This file has what a rollback of several hosts does differently from a deploy.
@@ -75,11 +76,30 @@ func (f *Fleet) survey(nodes []*task, recordOf func(*task) *record.Record) bool 
 			plans = append(plans, r.Plan().Rollbacks)
 		}
 	}
-	f.Rollback.Decision = f.Rollback.Survey(plans, unread)
-	for _, line := range f.Rollback.Announce(f.Call.Naming) {
+	say := func(line string) {
 		f.emit(report.Record{Phase: &report.Phase{Time: time.Now(), Name: report.Probe, OK: true, Detail: line}})
 	}
+	if f.Rollback.ToCommit() {
+		say(f.Rollback.FindCommit(plans, f.RecordsOfOthers))
+		return true
+	}
+	f.Rollback.Decision = f.Rollback.Survey(plans, unread)
+	for _, line := range f.Rollback.Announce(f.Call.Naming) {
+		say(line)
+	}
 	return slices.ContainsFunc(plans, func(p rollback.Plan) bool { return p.DependsOnSurvey() || p.ChoosesParts() })
+}
+
+// Records returns what the nodes' hosts remember of commits. It leaves out those that it can't read.
+func (f *Fleet) Records(ctx context.Context, nodes []nodemap.Node) (all []tocommit.Records) {
+	tasks := f.tasks(ctx, nodes, job.GoalVisit)
+	visit(tasks, visitsAtOnce, func(t *task) func() report.Profiles { return t.Visit().Generations(ctx) })
+	for _, t := range tasks {
+		if t.Record.Answered() && t.Record.End() == nil {
+			all = append(all, tocommit.OfHost(t.job.Node.Name, t.Record.Plan().Host)...)
+		}
+	}
+	return all
 }
 
 // Consult reads the hosts of [rollback.Request.Bystanders], and returns the nodes that it could not read.

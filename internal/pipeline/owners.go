@@ -56,6 +56,9 @@ func (p *Pipeline) origin(ctx context.Context) history.Origin {
 	if p.Select.Undo != nil {
 		o.Undoes = p.Select.Undo.Name
 	}
+	if p.Rollback.ToCommit() {
+		o.ToCommit = p.Rollback.Commit.Hash
+	}
 	if p.Rollback != nil {
 		o.Missed = p.Rollback.Unnamed
 		o.Surveyed = cmp.Or(p.Rollback.Decision, &lastchange.Decision{Runs: p.Rollback.Evidence.Retried}).Runs

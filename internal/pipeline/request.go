@@ -129,6 +129,11 @@ type Pace struct {
 type Back struct {
 	// Generation is the target; 0 for the last good one.
 	Generation int
+	// Commit, if not empty, is the target instead: a hash, or any revision of the checkout.
+	Commit string
+	// Freezes freezes the hosts first, with Reason.
+	Freezes bool
+	Reason  string
 	// TakeOver takes the lock from a deploy that is in progress.
 	TakeOver bool
 }

@@ -132,10 +132,13 @@ func (h History) ContinuedBy(run history.Run) (name string, nodes []string) {
 }
 
 // prepareRollback works out what a rollback knows before it asks the hosts.
-func (p *Pipeline) prepareRollback(context.Context) error {
+func (p *Pipeline) prepareRollback(ctx context.Context) error {
 	p.Rollback = &rollback.Request{
 		To: p.Back.Generation, TakeOver: p.Back.TakeOver, Started: p.Past.Started, NoMap: p.Source.OnlyNode != "", Retried: map[string]int{},
 		CanaryGiven: slices.Contains(p.Pace.Given, "canary"), MaxFailuresGiven: slices.Contains(p.Pace.Given, "max-failures"),
+	}
+	if p.Back.Commit != "" {
+		return p.resolveCommit(ctx)
 	}
 	if p.Select.Undo != nil {
 		p.Rollback.Undo = p.Past.History.ChangedBy(*p.Select.Undo)
@@ -159,6 +162,9 @@ func (p *Pipeline) prepareRollback(context.Context) error {
 			failed := p.retried[i]
 			if failed.Undoes != "" {
 				return UsageError{fmt.Errorf("--retry-failed: the last rollback of %s was to undo the run %s; repeat it with --run, which skips the hosts that are done", n.Name, failed.Undoes)}
+			}
+			if failed.ToCommit != "" && p.Back.Generation == 0 {
+				return UsageError{fmt.Errorf("--retry-failed: the last rollback of %s was to a commit; add --to %.12s", n.Name, failed.ToCommit)}
 			}
 			named = !slices.Contains(failed.Missed, n.Name)
 			p.Rollback.Evidence.Retried = failed.Surveyed

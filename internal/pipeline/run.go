@@ -15,6 +15,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/report/planfile"
 	"github.com/deploy-ssh/deploy-ssh/internal/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/tocommit"
 )
 
 // newFleet is the one place that makes a fleet. It has what the stages have found so far.
@@ -71,8 +72,9 @@ func (p *Pipeline) copier() closure.Engine {
 	return e
 }
 
-func (p *Pipeline) assemble(context.Context) error {
+func (p *Pipeline) assemble(ctx context.Context) error {
 	p.fleet = p.newFleet()
+	p.fleet.RecordsOfOthers = func() []tocommit.Records { return p.recordsOfOthers(ctx) }
 	return nil
 }
 
@@ -80,6 +82,11 @@ func (p *Pipeline) assemble(context.Context) error {
 // build. It calls begin when all builds have ended, before the first node's turn.
 func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, error) {
 	p.fleet.OfferShell = p.OfferShell
+	// A declined question freezes nothing, so a rollback that may still ask one freezes its hosts after that.
+	mayAsk := p.ConfirmRollback != nil && p.fleet.Planned == nil && p.Rollback.MayGuess()
+	if p.FreezesFirst() && !mayAsk {
+		p.freezeFirst(ctx)
+	}
 	run := p.fleet.Start(ctx, p.Nodes)
 	if p.builds.wait != nil {
 		run.Approach()
@@ -93,11 +100,14 @@ func (p *Pipeline) Deploy(ctx context.Context, begin func()) ([]report.Result, e
 	}
 	begin()
 	run.ShowTargets(ctx)
-	if p.Rollback.IsGuess() && p.fleet.Planned == nil && p.ConfirmRollback != nil {
+	if mayAsk && p.Rollback.IsGuess() {
 		if err := p.ConfirmRollback(ctx); err != nil {
 			run.Abandon()
 			return nil, err
 		}
+	}
+	if p.FreezesFirst() && mayAsk {
+		p.freezeFirst(ctx)
 	}
 	run.ExemptRepairs(ctx, p.Pace.Policy)
 	if p.Rollback != nil && p.Origin != nil {

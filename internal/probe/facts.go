@@ -80,6 +80,11 @@ func ObserveEarlier(generation int, system string, extras ...Extra) string {
 	return script("askearlier.sh", shell.Vars{"generation": generation, "chosen": system}, extras...)
 }
 
+// ObserveForCommit is [ObserveEarlier] with the deploy record of each generation, which may be all that is left of a commit.
+func ObserveForCommit(system string, extras ...Extra) string {
+	return script("askearlier.sh", shell.Vars{"generation": 0, "chosen": system, "with_details": "yes"}, extras...)
+}
+
 // ObserveUnits is [Observe] with the units that don't run.
 func ObserveUnits(toplevel string) string {
 	return script("askunits.sh", shell.Vars{"toplevel": toplevel})

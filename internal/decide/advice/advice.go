@@ -69,6 +69,8 @@ type Case struct {
 	FreezeReason string
 	// Candidates are generations that the operator may choose, because a plain rollback has found no target.
 	Candidates []int
+	// Commit is that of rollback --to; nil for other runs.
+	Commit *Commit
 	// Selector, if not empty, selects those of the node's profiles that the run was about.
 	Selector string
 	// Profile is the one that Back is about; empty for the NixOS system.
@@ -122,6 +124,9 @@ func For(c Case) Advice {
 	if edited, applies := afterEdit[c.Cause.Kind]; applies && len(c.Edited) > 0 {
 		r = edited
 		c.Cause.Subject = report.Some(c.Edited)
+	}
+	if c.Commit != nil && c.Cause.Kind == cause.NoGeneration {
+		r = commitOutOfReach
 	}
 	isAboutUnits := c.Cause.Kind == cause.FailedUnits || c.Cause.Kind == cause.UnitsSentBack
 	if isAboutUnits && c.OnlyReloads && c.Rollback {

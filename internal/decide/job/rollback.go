@@ -12,6 +12,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/tocommit"
 )
 
 // This file gives package rollback its inputs, and applies its targets to the job.
@@ -32,9 +33,16 @@ func (j *Job) decideRollback(k Known) rollback.Plan {
 	}
 	if !j.Node.NoSystem {
 		in.System = new(systemPast(h, k.FirstProbe))
+		if j.Rollback.ToCommit() {
+			in.System.Commits = tocommit.OfSystem(j.Node.Name, h)
+		}
 	}
 	for _, name := range j.ProfileNames() {
-		in.Profiles = append(in.Profiles, profilePast(h.ProfileNamed(name), k.FirstProbe))
+		past := profilePast(h.ProfileNamed(name), k.FirstProbe)
+		if j.Rollback.ToCommit() {
+			past.Commits = tocommit.OfProfile(j.Node.Name, h.ProfileNamed(name))
+		}
+		in.Profiles = append(in.Profiles, past)
 	}
 	for _, profile := range h.Profiles {
 		if profile.Unread != "" {

@@ -151,6 +151,12 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 	switch {
 	case p.Rollback.UndoesRun(): // repeating it has the same target, without --to
 		c.Chosen, c.Selector = 0, p.UndoSelector()
+	case p.Rollback.ToCommit(): // so does this
+		c.Chosen, c.Selector = 0, p.Node.PartialSelector()
+		c.Commit = &advice.Commit{Earlier: p.Rollback.EarlierCommit(), IsFrozen: p.Host.Freeze != nil}
+		if commit := p.Rollback.Commit; commit.InCheckout && p.Source.MapAt != nil {
+			c.Commit.Map = p.Source.MapAt(commit.Hash)
+		}
 	case p.Rollback.MaySpare(p.Node.Name) && !p.Node.NoSystem && len(p.Targets) > 0: // no name selects both the system and a profile
 		c.Chosen, c.Selector = 0, ""
 		c.Call.Retries = true

@@ -66,6 +66,8 @@ func (p Plan) Notes(e Effect) (notes []string) {
 		return nil
 	case p.in.Request.UndoesRun():
 		notes = p.runNotes(e)
+	case p.in.Request.ToCommit():
+		notes = p.commitNotes(e)
 	case e.RestoresSecrets && e.KeepsSystem:
 		notes = []string{"the last deploy changed only secrets, so the rollback keeps the system"}
 	default:

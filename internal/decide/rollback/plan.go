@@ -4,6 +4,7 @@
 // package applies both to what the operator has asked for:
 //
 //   - target.go chooses the target of the system and of each profile, in [Input.choose]. A new way to name a target goes there.
+//   - commit.go has all that is special about --to COMMIT.
 //   - overlap.go recognises a rollback that runs at the same time, whose target ours then shares.
 //   - survey.go finds the last change among all hosts, for a rollback that names none.
 //   - refusals.go has the reasons to leave a host alone, notes.go explains a target, and announce.go the survey.
@@ -85,7 +86,7 @@ func (in Input) leavesOut(profile Target) bool {
 	if in.Request.TakesOnePart(in.Node) || !profile.StaysOut() {
 		return false
 	}
-	mustNotHoldUpSystem := in.Request.MaySpare(in.Node) && in.System != nil
+	mustNotHoldUpSystem := (in.Request.MaySpare(in.Node) || in.Request.ToCommit()) && in.System != nil
 	return profile.Unread == "" || mustNotHoldUpSystem
 }
 

@@ -74,6 +74,8 @@ func (p Plan) RunRefusal() *verdict.Decision {
 // lacksTarget says why there is nowhere to go.
 func (p Plan) lacksTarget(t Target) *verdict.Decision {
 	switch named := p.in.Request.Generation(p.in.Node); {
+	case t.then.Obstacle != 0:
+		return p.commitRefusal(t)
 	case t.obstacle != 0:
 		return verdict.Refuse(cause.NotUndone, t.describeObstacle())
 	case named > 0:
@@ -110,7 +112,7 @@ func (t Target) describeObstacle() string {
 func (p Plan) Candidates() (numbers []int) {
 	t := p.Main()
 	switch {
-	case p.in.Request.Generation(p.in.Node) > 0:
+	case p.in.Request.Generation(p.in.Node) > 0, p.in.Request.ToCommit():
 		return nil
 	case t.obstacle != 0:
 		return t.insteadOfRun()
@@ -184,6 +186,9 @@ func (p Plan) UnclearRun() *verdict.Decision {
 func (p Plan) EndUntouched() (end *verdict.Decision, notes []string) {
 	t := p.Main()
 	end = new(verdict.Unchanged.Because(""))
+	if p.in.Request.ToCommit() {
+		return end, p.commitNotes(Effect{})
+	}
 	switch p.in.action(t) {
 	case lastchange.Refuse:
 		if p.in.Request.Evidence.Attempt == nil {

@@ -14,6 +14,8 @@ import (
 type Request struct {
 	// To is the generation to roll back to; 0 lets the host's history decide.
 	To int
+	// Commit, if not nil, is the target instead.
+	Commit *Commit
 	// Retried has, by node, the generation that a failed rollback was to reach. "The previous one" may by now be the
 	// system that it has left. To wins.
 	Retried map[string]int
@@ -77,9 +79,10 @@ func (r *Request) Spares(node string) bool {
 }
 
 // TakesOnePart reports whether the node was named, so that only its system or one profile rolls back. The generation before may
-// be another deploy's for each of them. Otherwise everything rolls back that the run or the last change has done to the node.
+// be another deploy's for each of them. Otherwise everything rolls back that the run, the last change or the later commits have
+// done to the node.
 func (r *Request) TakesOnePart(node string) bool {
-	return r != nil && !r.UndoesRun() && !r.MaySpare(node)
+	return r != nil && !r.UndoesRun() && !r.ToCommit() && !r.MaySpare(node)
 }
 
 // reported is what --run knows about a node's system or profile. Without a report, that is only the name of the run.

@@ -14,6 +14,9 @@ import (
 
 // NeedsSurvey reports whether all hosts must be read before the first turn.
 func (r *Request) NeedsSurvey() bool {
+	if r.ToCommit() {
+		return r.Commit.found == nil
+	}
 	if r == nil || r.Decision != nil {
 		return false
 	}
@@ -164,3 +167,6 @@ func (r *Request) LacksRun() bool {
 
 // IsGuess reports whether a host that could not be read may have a newer change than the one that the survey has found.
 func (r *Request) IsGuess() bool { return r != nil && r.Decision != nil && r.Decision.IsGuess }
+
+// MayGuess reports whether the rollback has to find the last change, so that [Request.IsGuess] may turn out to be true.
+func (r *Request) MayGuess() bool { return r != nil && len(r.Unnamed) > 0 }

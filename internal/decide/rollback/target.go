@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/tocommit"
 )
 
 // Past is what a host shows about its NixOS system, or about one of its other profiles.
@@ -19,6 +20,8 @@ type Past struct {
 	Generation int
 	// Records are the deploy records, by base system.
 	Records map[string]host.Origin
+	// Commits are the records that --to COMMIT goes by; empty for other rollbacks.
+	Commits tocommit.Records
 	// Unread is the host's error for a profile that could not be read.
 	Unread string
 	// AtFirst is what the job's first probe showed; nil before that.
@@ -48,6 +51,8 @@ type Target struct {
 	// obstacle keeps --run from beforeRun, which is what the host had before that run.
 	obstacle  verdict.UndoObstacle
 	beforeRun verdict.Destination
+	// then is what the host had at the commit of --to, or why that is out of reach.
+	then tocommit.Target
 	// joins says that another rollback runs at the same time.
 	joins bool
 }
@@ -73,6 +78,8 @@ func (in Input) choose(past Past) Target {
 	switch {
 	case in.Request.UndoesRun():
 		t.To, t.beforeRun, t.obstacle = in.undoRun(past)
+	case in.Request.ToCommit():
+		t.To, t.then = in.atCommit(past)
 	case named > 0:
 		t.To = past.History.To(named)
 	case t.joins:

@@ -70,6 +70,8 @@ type Origin struct {
 	Subject  string         `json:"subject,omitempty"`
 	// Undoes is the run that rollback --run was to undo.
 	Undoes string `json:"undoes,omitempty"`
+	// ToCommit is the commit of rollback --to.
+	ToCommit string `json:"toCommit,omitempty"`
 	// Missed are the nodes that a plain rollback was free to spare, and Surveyed the runs up to the change that it was to undo.
 	// Its retry needs both, because that reads only the hosts that have failed.
 	Missed   []string            `json:"missed,omitempty"`

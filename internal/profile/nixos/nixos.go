@@ -49,6 +49,8 @@ func (s *System) Probe() string {
 		extras = append(extras, probe.WithTrial())
 	}
 	switch {
+	case p.Rollback.ToCommit():
+		return probe.ObserveForCommit(s.Examine, extras...)
 	case p.Policy.ReadsHistory:
 		return probe.ObserveEarlier(p.Rollback.Generation(p.Node.Name), s.Examine, extras...)
 	case p.Settings.KeptNewest() > 0 || p.MayTrial() || p.HasBackups():
