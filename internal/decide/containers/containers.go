@@ -14,8 +14,8 @@ import (
 
 // Input is what the rules need to know about the job and the host.
 type Input struct {
-	// JobAnswers is false for a job that never fails for containers, and IsUrgent shortens its waits.
-	JobAnswers, IsUrgent bool
+	// FailsForLosses is false for a job that never fails for containers, and IsUrgent shortens its waits.
+	FailsForLosses, IsUrgent bool
 	// SettleTime is how long a service must stay up. ConfirmTime is how long the guard waits for the test login.
 	SettleTime, ConfirmTime time.Duration
 
@@ -30,7 +30,7 @@ type Input struct {
 
 // Plan is what a job does about containers and guests.
 type Plan struct {
-	// Limits are for the wait until they are back.
+	// Limits say how long they may take to start, and how long they must then stay up, with or without a crash.
 	Limits guests.Limits
 	// GuardedLimits are for a wait that comes before the test login, and must leave that half of its time.
 	GuardedLimits guests.Limits
@@ -45,9 +45,9 @@ func Decide(in Input) Plan {
 	limits := limitsOf(in)
 	return Plan{
 		Limits:            limits,
-		GuardedLimits:     capped(limits, in.ConfirmTime/4), // the wait for a start, and then the one for a crash
-		AnswersForOwn:     in.JobAnswers,
-		AnswersForEarlier: in.JobAnswers && repeatsLoss(in),
+		GuardedLimits:     capped(limits, in.ConfirmTime/4), // a quarter to start, and a quarter to stay up
+		AnswersForOwn:     in.FailsForLosses,
+		AnswersForEarlier: in.FailsForLosses && repeatsLoss(in),
 	}
 }
 
@@ -60,7 +60,7 @@ const (
 
 func limitsOf(in Input) guests.Limits {
 	switch {
-	case in.SettleTime == 0:
+	case in.SettleTime == 0: // the operator wants no time spent on watching
 		return guests.Limits{Patience: shortPatience}
 	case in.IsUrgent:
 		return guests.Limits{Patience: shortPatience, Settle: in.SettleTime, AfterCrash: in.SettleTime}

@@ -28,15 +28,15 @@ func TestHowLongAJobWaits(t *testing.T) {
 	}
 }
 
-func TestWhichLossesAJobAnswersFor(t *testing.T) {
+func TestWhichLossesAFailsForLossesFor(t *testing.T) {
 	for name, tt := range map[string]struct {
 		in           Input
 		own, earlier bool
 	}{
-		"a retry":                     {Input{JobAnswers: true, System: "/lossy", StartsSystem: true}, true, true},
-		"the retry of a rotation":     {Input{JobAnswers: true, System: "/lossy", FinishesRotation: true}, true, true},
-		"another system":              {Input{JobAnswers: true, System: "/next", StartsSystem: true}, true, false},
-		"only a boot entry":           {Input{JobAnswers: true, System: "/lossy"}, true, false},
+		"a retry":                     {Input{FailsForLosses: true, System: "/lossy", StartsSystem: true}, true, true},
+		"the retry of a rotation":     {Input{FailsForLosses: true, System: "/lossy", FinishesRotation: true}, true, true},
+		"another system":              {Input{FailsForLosses: true, System: "/next", StartsSystem: true}, true, false},
+		"only a boot entry":           {Input{FailsForLosses: true, System: "/lossy"}, true, false},
 		"a rollback to the lossy one": {Input{System: "/lossy", StartsSystem: true}, false, false},
 	} {
 		tt.in.EarlierLosses = []guests.Record{{System: "/older"}, {System: "/lossy"}}

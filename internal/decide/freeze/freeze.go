@@ -43,9 +43,10 @@ func Decide(in Input) Plan {
 type Due struct {
 	// System includes the other profiles, and Restarts are those of stale services.
 	System, Secrets, Restarts bool
-	// BootMaintenance changes the boot loader or the generations.
+	// BootMaintenance installs the boot loader, or removes generations or the entries of an old trial boot.
 	BootMaintenance bool
-	// Steps says that a step would act. On a host that is up to date, that is only known after the steps' checks.
+	// Steps says that a step would act. On a host that is up to date, that is only known after the steps' checks, so
+	// the job asks a second time then. It has changed nothing until that.
 	Steps bool
 }
 
@@ -82,7 +83,7 @@ func (p Plan) Counting(all []verdict.Difference) []verdict.Difference {
 	if !p.IsFrozen {
 		return all
 	}
-	return slices.DeleteFunc(all, func(d verdict.Difference) bool { return d.Kind == verdict.EntryUnreadable })
+	return slices.DeleteFunc(slices.Clone(all), func(d verdict.Difference) bool { return d.Kind == verdict.EntryUnreadable })
 }
 
 // Order is what the verb freeze asks for.

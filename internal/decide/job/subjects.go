@@ -19,7 +19,7 @@ func (p *Plan) decideFreeze() freeze.Plan {
 
 func (p *Plan) decideContainers() containers.Plan {
 	return containers.Decide(containers.Input{
-		JobAnswers: p.Policy.AnswersForContainers, IsUrgent: p.Policy.IsUrgent,
+		FailsForLosses: p.Policy.AnswersForContainers, IsUrgent: p.Policy.IsUrgent,
 		SettleTime: p.Settings.SettleTime(), ConfirmTime: p.Settings.ConfirmTime(),
 		System: p.ToBoot(), StartsSystem: p.MakesRun(),
 		FinishesRotation: p.Goal == GoalSecrets && p.Host.SecretsOpen,

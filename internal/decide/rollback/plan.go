@@ -7,7 +7,8 @@
 //   - commit.go has all that is special about --to COMMIT.
 //   - overlap.go recognises a rollback that runs at the same time, whose target ours then shares.
 //   - survey.go finds the last change among all hosts, for a rollback that names none.
-//   - refusals.go has the reasons to leave a host alone, notes.go explains a target, and announce.go the survey.
+//   - refusals.go has the reasons to leave a host alone, in the order in which a job asks for them.
+//   - notes.go explains a target, and announce.go the survey.
 package rollback
 
 import (

@@ -23,7 +23,8 @@ func (r *Request) NeedsSurvey() bool {
 	return len(r.Unnamed) > 0 || r.Evidence.Given != nil
 }
 
-// Survey chooses what rolls back on which hosts, from the plans of those that have answered.
+// Survey chooses what rolls back on which hosts, from the plans of those that have answered. The caller stores that as
+// the request's Decision, and then makes its plans again.
 func (r *Request) Survey(plans []Plan, unread []nodemap.Node) *lastchange.Decision {
 	e := r.Evidence
 	e.Deploys = slices.Clone(e.Deploys)

@@ -8,7 +8,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
-// Notes say why the services that are stale at the end of a job were not restarted, with one note for each reason.
+// Notes say why the services that are stale at the end of a job were not restarted, with one note for each reason. They must
+// have been through [Plan.Spare].
 func (p Plan) Notes(left host.Stale, hasFailed bool) (notes []string) {
 	byReason := map[string]host.Stale{}
 	for _, in := range left {

@@ -2,7 +2,7 @@
 //
 // A service is stale if it still has the old value of a secret or a file. The host lists these services, with what its units say
 // against a restart ([host.Obstacle]). This package adds what depends on the job: the setting restartStale, the deploy's own service,
-// and whether a guard protects the restarts.
+// and whether a guard protects the restarts. The job reads the host again after its switch, and gives that list to [Plan.ToRestart].
 package stale
 
 import (
@@ -57,7 +57,9 @@ func refuge(in Input) string {
 	switch {
 	case !in.MayBeGuarded:
 		return ""
-	case in.BringsMajorUpgrade && !in.PlacesSecrets: // a killed run must not undo it for restarts that can spare our connection
+	// If the deployer dies, a guard would put the old version on migrated data. Without one, we leave the carriers of our connection
+	// alone instead. New secrets of our own may lock us out whatever we leave alone, so they keep their guard.
+	case in.BringsMajorUpgrade && !in.PlacesSecrets:
 		return ""
 	case in.SwitchesFrom != "":
 		return in.SwitchesFrom
