@@ -13,7 +13,7 @@ import (
 // offerToStopSwitch tells the operator of a rollback, before any wait, that an earlier switch is in the way and how to stop it.
 func (w *Worker) offerToStopSwitch() {
 	p := w.Record.Plan()
-	if !p.Policy.IsUrgent || p.Rollback.TakeOver || !p.Lock.BehindOwnSwitch {
+	if !p.Policy.IsUrgent || p.Rollback.ForcesUnlock() || !p.Lock.BehindOwnSwitch {
 		return
 	}
 	force := advice.ForceRollback(advice.Case{Node: p.Node.Name, Call: w.tools.Call, Rollback: true})

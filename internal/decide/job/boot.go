@@ -44,6 +44,10 @@ func (p *Plan) decideReboot() boot.Reboot {
 // decideTrial needs the reboot.
 func (p *Plan) decideTrial() boot.Trial {
 	h := p.Host
+	var good []verdict.Destination
+	if p.Reboot.IsDue() { // replaying the history is costly, and a plan is made again after each reading
+		good = verdict.SystemHistory(h).Good
+	}
 	return boot.DecideTrial(boot.TrialFacts{
 		Host:     bootHost(h, p.OnDeployer()),
 		Target:   bootTarget(p.ToBoot(), p.Destination.Generation, p.System),
@@ -51,7 +55,7 @@ func (p *Plan) decideTrial() boot.Trial {
 		History: boot.History{
 			Generations: h.Generations,
 			Current:     h.Generation,
-			Good:        verdict.SystemHistory(h).Good,
+			Good:        good,
 			BootedBase:  h.BaseOf(h.Trial.Booted),
 		},
 		Reboots:          p.Reboot.IsDue(),

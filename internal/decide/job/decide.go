@@ -89,7 +89,7 @@ type Plan struct {
 	Lock lock.Plan
 }
 
-// Begin is the plan for a host that has not answered yet.
+// Begin is the plan for a host that has not answered yet. All its parts are zero, which means that nothing is due.
 func Begin(j Job) *Plan { return &Plan{Job: j, Phases: []Phase{Connect, Probe}} }
 
 // Decide makes the plan for a host.
@@ -137,7 +137,7 @@ func Decide(j Job, k Known) *Plan {
 	return p
 }
 
-// withoutChanges completes the plan of a job that only reads the host.
+// withoutChanges completes the plan of a job that deploys nothing: a visit, or a rollback with nothing to undo. The other parts stay zero.
 func (p *Plan) withoutChanges() *Plan {
 	p.Colleagues = p.decideColleagues()
 	p.Containers = p.decideContainers()

@@ -17,7 +17,10 @@ func (p *Plan) chooseVariant() verdict.Variant {
 		wish.Offered = p.Host.SpecialisationsOfWanted(wish.Base)
 	}
 	if wish.Rollback { // the map describes a newer system
-		wish.Asked = cmp.Or(p.Deploy.Specialisation, p.Rollbacks.Specialisation())
+		wish.Asked = p.Deploy.Specialisation
+	}
+	if p.Destination.Rule == verdict.BeforeRun {
+		wish.Asked = cmp.Or(wish.Asked, p.Rollbacks.Specialisation())
 	}
 	if p.Goal == GoalSecrets || !p.startsSystem() && wish.Asked == nil {
 		return verdict.Variant{System: wish.Base}

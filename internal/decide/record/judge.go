@@ -171,7 +171,7 @@ func (r Outcome) causeOf(d verdict.Decision) cause.Cause {
 	case d.Cause.Kind != 0:
 	case v == verdict.Superseded && r.earlierGuardHasActed():
 		return cause.Cause{Kind: cause.EarlierGuard}
-	case p.Policy.StepsFollowBootEntry && (v == verdict.Unmet || v == verdict.BeforeFailed):
+	case p.Rollback != nil && (v == verdict.Unmet || v == verdict.BeforeFailed):
 		return cause.Cause{Kind: cause.StepBlocksRollback}
 	case v == verdict.BeforeFailed && r.backupBlocksRepair():
 		return cause.Cause{Kind: cause.BackupBlocksRepair, Subject: quoted(p.StepNames())}

@@ -110,10 +110,10 @@ func (p Plan) Includes(profile string) bool {
 	return slices.ContainsFunc(p.Profiles, func(t Target) bool { return t.Profile == profile })
 }
 
-// HasOtherTarget reports whether a profile rolls back to another package than this one.
+// HasOtherTarget reports whether a profile rolls back to another package than this one, or is no longer part of the rollback.
 func (p Plan) HasOtherTarget(profile, pkg string) bool {
-	t, hasTarget := p.Profile(profile)
-	return hasTarget && t.To.System != pkg
+	t, _ := p.Profile(profile)
+	return p.in.Request != nil && t.To.System != pkg
 }
 
 // Main is the target that the plan is mainly about: the first that has nowhere to go, or else the first that goes anywhere.

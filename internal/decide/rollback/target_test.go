@@ -61,12 +61,13 @@ func TestTheTargetOfANamedProfile(t *testing.T) {
 		return question("has another target", func(w *world) bool { return w.plan().HasOtherTarget("tools", pkg) })
 	}
 	situations{
-		"the previous generation": {ends(""), targets("generation 1 of the profile tools"), says("the profile tools has no record"), refusesGoal(true)},
-		"a saved plan":            {differsFrom(system(11))(false), differsFrom(system(10))(true)},
-		"a named one":             {to(2), targets("generation 2 of the profile tools")},
-		"there is none":           {newTools, refused(cause.NoGeneration, "the profile tools has no earlier generation")},
-		"it can't be read":        {unreadableTools, refused(cause.UnfitProfile, "the profile tools can't be read: no such user")},
-		"there are two":           {profile("home"), refused(cause.WhichProfile, "--on web.tools")},
+		"the previous generation":            {ends(""), targets("generation 1 of the profile tools"), says("the profile tools has no record"), refusesGoal(true)},
+		"a saved plan":                       {differsFrom(system(11))(false), differsFrom(system(10))(true)},
+		"the plan's profile has dropped out": {func(w *world) { w.host.Profiles[0].Name = "home" }, differsFrom(system(11))(true)},
+		"a named one":                        {to(2), targets("generation 2 of the profile tools")},
+		"there is none":                      {newTools, refused(cause.NoGeneration, "the profile tools has no earlier generation")},
+		"it can't be read":                   {unreadableTools, refused(cause.UnfitProfile, "the profile tools can't be read: no such user")},
+		"there are two":                      {profile("home"), refused(cause.WhichProfile, "--on web.tools")},
 	}.run(t, profile("tools"), noSystem)
 	situations{"a system takes any goal": {refusesGoal(false)}}.run(t)
 }

@@ -96,7 +96,8 @@ type Source struct {
 	Branch   string
 	// Digests are those of the encrypted files that the run has read, by path.
 	Digests map[string]string
-	// Ancestry and Matches compare our revision with [Plan.TheirRecord]; see [verdict.Replacement].
+	// Ancestry and Matches compare our revision with [Plan.TheirRecord]; see [verdict.Replacement]. The job looks them up once a
+	// first plan has named that record, and then decides again.
 	Ancestry verdict.Ancestry
 	Matches  map[string]verdict.Ancestry
 	// PullIn is the repository in which git pull would bring the missing commits; empty if there is none.
