@@ -14,6 +14,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/flake"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
+	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
 	"github.com/deploy-ssh/deploy-ssh/internal/osutil/child"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -176,13 +177,25 @@ func filesAndAudience(cmd *cobra.Command, p Process, args []string) ([]string, a
 	return files, audience{request.Ref, recipients}, nil
 }
 
+// checkRecipients refuses recipients that leave the operator out, and warns if deploy-ssh can't use the operator's key.
+// That is no error, because the deploys may run elsewhere, such as in CI.
+func checkRecipients(p Process, file *vault.File, to audience) error {
+	keyWithPassphrase, err := file.Check(to.recipients)
+	if keyWithPassphrase != "" {
+		say(p.Stderr, "warning: your key %s has a passphrase, so deploy-ssh can't decrypt secrets with it, to deploy or to edit them\n"+
+			"first add a key without a passphrase to the map's recipients, or make a copy of this one without it (ssh-keygen -p -f COPY); "+
+			"name that file in %s", keyWithPassphrase, settings.KeyAge)
+	}
+	return err
+}
+
 // editSecret lets the operator change a secret.
 func editSecret(ctx context.Context, p Process, name string, to audience, fromStdin bool) error {
 	file, err := vault.OpenFile(vault.NewKeys(ctx, p.local()), name)
 	if err != nil {
 		return err
 	}
-	if err := file.Check(to.recipients); err != nil {
+	if err := checkRecipients(p, file, to); err != nil {
 		return err
 	}
 	old := file.Text.Reveal()
@@ -260,7 +273,7 @@ func rekey(ctx context.Context, p Process, names []string, to audience) error {
 			err = fmt.Errorf("%s is empty; write a secret with deploy-ssh secrets edit %s", name, shell.Line(name))
 		}
 		if err == nil && i == 0 {
-			err = file.Check(to.recipients)
+			err = checkRecipients(p, file, to)
 		}
 		if err != nil {
 			problems = append(problems, err)

@@ -106,19 +106,23 @@ func whatElse(file string, text []byte) string {
 	return "; if it is the plain text, encrypt it: deploy-ssh secrets edit NEW.age, and remove it from the flake"
 }
 
-// opens reports whether one of the keys with a passphrase opens an age file.
-func (k keyring) opens(text []byte) bool {
-	return slices.ContainsFunc(k.locked, func(key lockedKey) bool { return key.fits(stanzas(text)) })
+// lockedKeyFor returns the file of a key with a passphrase that opens an age file; empty if there is none.
+func (k keyring) lockedKeyFor(text []byte) string {
+	readers := stanzas(text)
+	for _, key := range k.locked {
+		if key.fits(readers) {
+			return key.file
+		}
+	}
+	return ""
 }
 
 // noKey says why no key opens an age file, and what helps.
 func (k keyring) noKey(text []byte) error {
-	readers := stanzas(text)
-	for _, key := range k.locked {
-		if key.fits(readers) {
-			return fmt.Errorf("the key %s opens it, but has a passphrase, and a run never asks for one; make a copy without it (ssh-keygen -p -f COPY) and name the copy in %s", key.file, settings.KeyAge)
-		}
+	if file := k.lockedKeyFor(text); file != "" {
+		return fmt.Errorf("the key %s opens it, but has a passphrase, and a run never asks for one; make a copy without it (ssh-keygen -p -f COPY) and name the copy in %s", file, settings.KeyAge)
 	}
+	readers := stanzas(text)
 	if len(readers) == 1 && readers[0].Type == "scrypt" { // it is always alone
 		return errors.New("it is encrypted with a passphrase, and a run never asks for one; decrypt it with age, and put the text into a new file with deploy-ssh secrets edit --stdin")
 	}

@@ -196,26 +196,27 @@ func (f *File) writable() error {
 }
 
 // Check refuses recipients of whom none is the person at the deployer: they could never read the file again.
-func (f *File) Check(recipients Recipients) error {
+// If only a key with a passphrase would open it, Check returns that key's file. age can use such a key, but we can't.
+func (f *File) Check(recipients Recipients) (keyWithPassphrase string, err error) {
 	trial, err := recipients.encrypt("x", false)
 	if err != nil {
-		return err
+		return "", err
 	}
 	if _, err := f.keys.decrypt(f.Path, trial); err == nil {
-		return nil
+		return "", nil
 	}
 	keys := f.keys
 	for len(keys.more) > 0 {
 		keys = keys.widened()
 	}
-	if keys.opens(trial) {
-		return nil
+	if file := keys.lockedKeyFor(trial); file != "" {
+		return file, nil
 	}
 	unused := strings.Join(append([]string{""}, keys.unused...), "; ")
 	if len(keys.public) == 0 {
-		return errors.New("you have no key, so you could not read the secret again" + unused + "; make one with ssh-keygen -t ed25519, and add the public key to the map's recipients")
+		return "", errors.New("you have no key, so you could not read the secret again" + unused + "; make one with ssh-keygen -t ed25519, and add the public key to the map's recipients")
 	}
-	return fmt.Errorf("none of the map's recipients is you, so you could not read the secret again%s; name the file with your key for this map in %s, or add one of your public keys to the recipients:\n  %s", unused, settings.KeyAge, strings.Join(keys.public, "\n  "))
+	return "", fmt.Errorf("none of the map's recipients is you, so you could not read the secret again%s; name the file with your key for this map in %s, or add one of your public keys to the recipients:\n  %s", unused, settings.KeyAge, strings.Join(keys.public, "\n  "))
 }
 
 // Readers are how many keys can read the file as it was.

@@ -35,7 +35,7 @@ func TestKeyCommandRunsOnce(t *testing.T) {
 	for _, name := range []string{"a", "b", "new"} {
 		file, err := OpenFile(keys, name)
 		if err == nil {
-			err = file.Check(Recipients{printed.Recipient()})
+			_, err = file.Check(Recipients{printed.Recipient()})
 		}
 		started("editing "+name, err, 2)
 	}
