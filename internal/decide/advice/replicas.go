@@ -32,7 +32,7 @@ func (c Call) ForHeldBack(node string, hold rollout.Hold) Advice {
 
 	var a Advice
 	retry := func(c Case) report.Command { return onlyIf(!isPlan, again(c)) }
-	raise := func(Case) report.Command { return c.withLimits(needed).wholeRun("raise the limit") }
+	raise := func(Case) report.Command { return c.withLimits(needed).wholeRun("anyway") }
 	held := Case{Decision: verdict.Decision{Verdict: verdict.NotStarted}, Node: node, Call: c}
 	switch {
 	case len(harmed) > 0: // any command for this node alone would give it the change that has just failed
@@ -42,9 +42,9 @@ func (c Call) ForHeldBack(node string, hold rollout.Hold) Advice {
 		a.Next = fmt.Sprintf("The limit and dependsOn block each other. Deploy %s first, ahead of the dependencies, and then the rest. "+
 			"To keep the order instead, add %s.", report.Some(hold.Repairs), flag)
 		repair := func(Case) report.Command {
-			return onlyIf(c.Repeats, report.Command{Purpose: "repair first", Line: c.Naming(strings.Join(hold.Repairs, ","))})
+			return onlyIf(c.Repeats, report.Command{Purpose: "repair", Line: c.Naming(strings.Join(hold.Repairs, ","))})
 		}
-		a.add(held, repair, func(Case) report.Command { return c.wholeRun("then the rest") }, raise)
+		a.add(held, repair, func(Case) report.Command { return c.wholeRun("then") }, raise)
 	case len(broken) > 0:
 		a.Next = "Repair " + report.Some(broken) + ", then run again."
 		if len(silent) > 0 {
