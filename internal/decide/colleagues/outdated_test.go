@@ -25,7 +25,10 @@ func TestMayBeOutdated(t *testing.T) {
 		edits []edit
 		want  bool
 	}{
-		"a revert":                           {[]edit{git(verdict.Contains)}, false},
+		"a revert": {[]edit{git(verdict.Contains)}, false},
+		"on a host with a specialisation": {[]edit{git(verdict.Contains), func(in *Input) {
+			in.Host.Records[0].System, in.Lineage["/old-gui"] = "/old-gui", in.Lineage["/old"]
+		}}, false},
 		"a revert after a squash":            {[]edit{git(verdict.Merged)}, false},
 		"the deployed commit itself":         {[]edit{func(in *Input) { in.Source.Revision.Commit = "theirs" }}, false},
 		"an old checkout":                    {[]edit{git(verdict.Behind), onMain}, true},

@@ -138,6 +138,7 @@ func TestWhichRecordsAreUpdated(t *testing.T) {
 		"not for a goal that deploys none":   {[]change{isMerged, func(in *Input) { in.System.IsDeployed = false }}, false, ""},
 		"that of a rollback":                 {[]change{afterRollback}, false, "rolled-back /new"},
 		"even if the system is due":          {[]change{afterRollback, isDue}, false, "rolled-back /new"},
+		"but not if another one runs by now": {[]change{afterRollback, isDue, func(in *Input) { in.Host.Running = "/test" }}, false, ""},
 		"another tool's gets a first record": {[]change{unrecorded, foreign}, false, "rolled-back /new as a whole"},
 		"a new check":                        {[]change{newCheck}, true, "deployed /new"},
 	} {

@@ -209,3 +209,22 @@ func TestUndoingARunThatTheHostsShow(t *testing.T) {
 		"a host makes up a name":         {broughtBy(runOf("x; reboot", 1, 4, 0)), named(""), survey, because(cause.UnknownRun), omits("reboot")},
 	}.run(t)
 }
+
+func TestAFailedRotationFollowsAllThatWentWell(t *testing.T) {
+	in := Input{Request: &Request{}, Secrets: Secrets{OldSince: today.Add(-time.Hour)}}
+	if failed := in.failedRotation(today); !failed.Time.After(today) {
+		t.Errorf("it is dated %v, before its system", failed.Time)
+	}
+	in.Secrets.Rotations = []host.Change{{Run: &host.RunRecord{Time: today}}}
+	if failed := in.failedRotation(time.Time{}); !failed.Time.After(today) {
+		t.Errorf("it is dated %v, before a good rotation", failed.Time)
+	}
+}
+
+func TestOnlyOneRunIsOfferedByItsName(t *testing.T) {
+	first, second := runOf("20260101T100000.000Z-1", 2, 4, 4), runOf("20260101T110000.000Z-2", 1, 4, 4)
+	deploys := []lastchange.Deploy{{RunRecord: first, Node: "a"}, {RunRecord: second, Node: "b"}, {RunRecord: first, Node: "c"}}
+	if got := undoing(deploys); got != "a,b,c" {
+		t.Errorf("offers %q", got)
+	}
+}

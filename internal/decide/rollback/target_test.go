@@ -125,6 +125,7 @@ func TestTheTargetOfARun(t *testing.T) {
 
 		"the report has a specialisation": {deployed, reportedGUIOf(1), specialisation("gui")},
 		"of another system":               {deployed, reportedGUIOf(3), specialisation("as it runs")},
+		"unless that is about a test":     {deployed, recordedKiosk, func(w *world) { w.host.Changes[0].Before.Running = system(3) }, goesTo(1), specialisation("as it runs")},
 		"the host's record wins":          {deployed, reportedGUIOf(1), recordedKiosk, specialisation("kiosk")},
 	}.run(t, func(w *world) {
 		w.request.Undo = map[string]PastDeploy{"web": {Parts: map[string]verdict.Reported{nodemap.SystemProfile: {ID: "morning", System: system(3)}}}}
