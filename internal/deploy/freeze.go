@@ -21,6 +21,8 @@ import (
 type FreezeOptions struct {
 	Lift   bool
 	Reason string
+	// Yields leaves an earlier freeze as it is.
+	Yields bool
 	// Time dates the freeze; zero for the present.
 	Time time.Time
 }
@@ -39,7 +41,7 @@ func (w Visit) Freeze(ctx context.Context, o FreezeOptions) report.Frozen {
 			return
 		}
 		r.Before = w.Record.Plan().Host.Freeze
-		e := record.FreezeSet{Wanted: w.Record.Plan().Freeze.After(freeze.Order{Lift: o.Lift, Reason: o.Reason, By: w.job.Deployer(), At: cmp.Or(o.Time, time.Now())})}
+		e := record.FreezeSet{Wanted: w.Record.Plan().Freeze.After(freeze.Order{Lift: o.Lift, Reason: o.Reason, Yields: o.Yields, By: w.job.Deployer(), At: cmp.Or(o.Time, time.Now())})}
 		script := liftScript(w.job.Deployer(), time.Now())
 		if e.Wanted != nil {
 			script = freezeScript(e.Wanted)

@@ -22,8 +22,8 @@ var hashPrefix = regexp.MustCompile(`^[0-9a-fA-F]{7,64}$`)
 // IsHash reports whether a word can be a commit's hash, or its beginning.
 func IsHash(word string) bool { return hashPrefix.MatchString(word) }
 
-// searchedAncestors is how far back a refusal looks for a commit that the hosts know.
-const searchedAncestors = 1000
+// searchedCommits is how many commits before and after the target are compared with those that the hosts know.
+const searchedCommits = 1000
 
 // resolveCommit finds the commit that --to names. A hash needs no checkout, because the hosts may know it.
 func (p *Pipeline) resolveCommit(ctx context.Context) error {
@@ -49,7 +49,10 @@ func (p *Pipeline) findCommit(ctx context.Context, revision string) (*rollback.C
 			if name != revision {
 				p.Say("note: this clone has no %s, so using %s", revision, name)
 			}
-			return &rollback.Commit{Hash: hash, Subject: git.Subject(ctx, hash), Ancestors: git.Ancestors(ctx, hash, searchedAncestors), InCheckout: true}, nil
+			return &rollback.Commit{
+				Hash: hash, InCheckout: true, Subject: git.Subject(ctx, hash),
+				Ancestors: git.Ancestors(ctx, hash, searchedCommits), Descendants: git.Descendants(ctx, hash, searchedCommits),
+			}, nil
 		}
 	}
 	if IsHash(revision) {

@@ -11,10 +11,11 @@ import (
 func TestACommitOutOfReach(t *testing.T) {
 	t.Parallel()
 	for commit, want := range map[Commit]string{
-		{}:                               "generations web",
-		{Map: "./old"}:                   "apply ./old web --overwrite; generations web",
-		{Map: "./old", IsFrozen: true}:   "freeze web --lift; apply ./old web --overwrite; generations web",
-		{Earlier: "0123456789abcdef012"}: "rollback --all --to 0123456789ab; generations web",
+		{}:                                    "generations web",
+		{Map: "./old"}:                        "apply ./old web --overwrite; generations web",
+		{Map: "./old", IsFrozen: true}:        "freeze web --lift; apply ./old web --overwrite; freeze web --reason 'rolled back'; generations web",
+		{Map: "./old", HasNewerSecrets: true}: "apply ./old web --overwrite --no-secrets; generations web",
+		{Earlier: "0123456789abcdef012"}:      "rollback --all --to 0123456789ab; generations web",
 	} {
 		c := after("rollback --all --to 181abb28")
 		c.Verdict, c.Cause.Kind, c.Commit = verdict.Refused, cause.NoGeneration, &commit
@@ -28,6 +29,16 @@ func TestACommitOutOfReach(t *testing.T) {
 	}
 }
 
+func TestDeployingACommitGoesNoFurtherThanTheRollback(t *testing.T) {
+	t.Parallel()
+	c := after("rollback --all --to 181abb28 --goal test")
+	c.Call.Bare = nil
+	c.Selector, c.Commit = "web.home", &Commit{Map: "./old"}
+	if got := deployCommit(c).Line; got != "deploy-ssh apply ./old --goal test --on web.home --overwrite" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestLiftingTheFreezeOfARollback(t *testing.T) {
 	t.Parallel()
 	for call, want := range map[string]string{
@@ -37,8 +48,11 @@ func TestLiftingTheFreezeOfARollback(t *testing.T) {
 	} {
 		c := after(call).Call
 		c.Bare = nil
-		if got := c.Lifting([]string{"db", "web"}); got != "deploy-ssh "+want {
+		if got := c.Lifting([]string{"db", "web"}, false); got != "deploy-ssh "+want {
 			t.Errorf("%s: got %q, want %q", call, got, want)
+		}
+		if got := c.Lifting([]string{"web"}, true); got != "deploy-ssh freeze --on web --lift" {
+			t.Errorf("%s: beside a colleague's freeze, got %q", call, got)
 		}
 	}
 }

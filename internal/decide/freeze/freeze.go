@@ -90,6 +90,8 @@ func (p Plan) Counting(all []verdict.Difference) []verdict.Difference {
 type Order struct {
 	Lift   bool
 	Reason string
+	// Yields leaves an earlier freeze in place even for a new reason. A rollback must not replace a colleague's.
+	Yields bool
 	By     host.Deployer
 	At     time.Time
 }
@@ -101,7 +103,7 @@ func (p Plan) After(order Order) *host.Freeze {
 	switch {
 	case order.Lift:
 		return nil
-	case order.Reason == "" && hasReadableFreeze:
+	case hasReadableFreeze && (order.Reason == "" || order.Yields):
 		return p.freeze
 	}
 	return &host.Freeze{By: order.By, Time: order.At.UTC().Truncate(time.Second), Reason: order.Reason}

@@ -97,11 +97,12 @@ func TestWhatAnOrderLeaves(t *testing.T) {
 		order   Order
 		want    *host.Freeze
 	}{
-		"a first freeze":                    {nil, order(""), &host.Freeze{By: bob, Time: later}},
-		"a new reason replaces the old one": {byAnn, order("audit"), &host.Freeze{By: bob, Time: later, Reason: "audit"}},
-		"no reason keeps the old one":       {byAnn, order(""), byAnn},
-		"unless that can't be read":         {&host.Freeze{Unreadable: true}, order(""), &host.Freeze{By: bob, Time: later}},
-		"lifting it":                        {byAnn, Order{Lift: true}, nil},
+		"a first freeze":                     {nil, order(""), &host.Freeze{By: bob, Time: later}},
+		"a new reason replaces the old one":  {byAnn, order("audit"), &host.Freeze{By: bob, Time: later, Reason: "audit"}},
+		"no reason keeps the old one":        {byAnn, order(""), byAnn},
+		"unless that can't be read":          {&host.Freeze{Unreadable: true}, order(""), &host.Freeze{By: bob, Time: later}},
+		"a rollback's yields to the old one": {byAnn, Order{Reason: "audit", Yields: true}, byAnn},
+		"lifting it":                         {byAnn, Order{Lift: true}, nil},
 	} {
 		got := Decide(Input{Freeze: tt.earlier}).After(tt.order)
 		if (got == nil) != (tt.want == nil) || got != nil && got.Line() != tt.want.Line() {

@@ -85,7 +85,7 @@ func lockHolders(h *host.Host) []string {
 
 // rollbackNotes explain the target of a rollback.
 func (p *Plan) rollbackNotes() []string {
-	rotated := p.Rollbacks.RotatedByRun()
+	rotated := p.Rollbacks.Rotated()
 	// Those that the node doesn't declare belong to the system, as with sops-nix, and return with it.
 	returning := slices.Concat(secrets.Undeclared(p.Node, rotated), p.Secrets.Lost)
 	return p.Rollbacks.Notes(rollback.Effect{

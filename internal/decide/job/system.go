@@ -19,7 +19,7 @@ func (p *Plan) chooseVariant() verdict.Variant {
 	if wish.Rollback { // the map describes a newer system
 		wish.Asked = p.Deploy.Specialisation
 	}
-	if p.Destination.Rule == verdict.BeforeRun {
+	if p.Destination.System != "" {
 		wish.Asked = cmp.Or(wish.Asked, p.Rollbacks.Specialisation())
 	}
 	if p.Goal == GoalSecrets || !p.startsSystem() && wish.Asked == nil {

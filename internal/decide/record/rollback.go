@@ -153,7 +153,7 @@ func (r Outcome) adviseRollback(c *advice.Case) {
 		c.Chosen, c.Selector = 0, p.UndoSelector()
 	case p.Rollback.ToCommit(): // so does this
 		c.Chosen, c.Selector = 0, p.Node.PartialSelector()
-		c.Commit = &advice.Commit{Earlier: p.Rollback.EarlierCommit(), IsFrozen: p.Host.Freeze != nil}
+		c.Commit = &advice.Commit{Earlier: p.Rollback.EarlierCommit(), IsFrozen: p.Host.Freeze != nil, HasNewerSecrets: p.Rollbacks.MayHaveNewerSecrets()}
 		if commit := p.Rollback.Commit; commit.InCheckout && p.Source.MapAt != nil {
 			c.Commit.Map = p.Source.MapAt(commit.Hash)
 		}

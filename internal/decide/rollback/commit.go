@@ -21,9 +21,9 @@ type Commit struct {
 	// Hash is the whole hash if InCheckout is set, and otherwise as much of it as the operator has given.
 	Hash       string
 	InCheckout bool
-	// Subject and Ancestors, the nearest first, are from the checkout.
-	Subject   string
-	Ancestors []string
+	// Subject, Ancestors and Descendants are from the checkout. The nearest ancestor comes first.
+	Subject                string
+	Ancestors, Descendants []string
 
 	// found is what the hosts know about it; nil until [Request.FindCommit] has seen them all.
 	found *tocommit.Commit
@@ -42,11 +42,11 @@ func (r *Request) FindCommit(plans []Plan, others func() []tocommit.Records) str
 		fleet = append(fleet, lists.Map(p.all, func(t Target) tocommit.Records { return t.Commits })...)
 	}
 	c := r.Commit
-	found := tocommit.Survey(c.Hash, fleet)
+	found := c.survey(fleet)
 	isUndated := len(found.Runs) == 0 && len(found.Rivals) == 0
 	if isUndated && len(plans) > 0 && others != nil {
 		fleet = append(fleet, others()...)
-		found = tocommit.Survey(c.Hash, fleet)
+		found = c.survey(fleet)
 	}
 	c.found = &found
 	if found.Hash == "" {
@@ -56,6 +56,21 @@ func (r *Request) FindCommit(plans []Plan, others func() []tocommit.Records) str
 		}
 	}
 	return c.announce()
+}
+
+// survey adds the order that git shows to what the hosts know.
+func (c *Commit) survey(fleet []tocommit.Records) tocommit.Commit {
+	found := tocommit.Survey(c.Hash, fleet)
+	if found.Hash == "" {
+		return found
+	}
+	for _, hash := range c.Ancestors {
+		found.Others[hash] = tocommit.Earlier
+	}
+	for _, hash := range c.Descendants {
+		found.Others[hash] = tocommit.Later
+	}
+	return found
 }
 
 func (c *Commit) name() string { return fmt.Sprintf("commit %.8s", c.Hash) }
@@ -88,7 +103,7 @@ func (in Input) atCommit(past Past) (verdict.Destination, tocommit.Target) {
 	c := in.Request.Commit
 	known := c.found
 	if known == nil || (known.Hash == "" && known.Rivals == nil) {
-		known = new(tocommit.Survey(c.Hash, []tocommit.Records{past.Commits}))
+		known = new(c.survey([]tocommit.Records{past.Commits}))
 	}
 	then := past.Commits.At(*known)
 	isNewProfile := then.Obstacle == tocommit.NothingYet && !past.isSystem()
@@ -126,6 +141,8 @@ func (p Plan) commitRefusal(t Target) *verdict.Decision {
 		reason = unclear + "another run changed it at about the same time, or a clock was wrong"
 	case tocommit.Repeated:
 		reason = unclear + "that commit was deployed several times, and it had different generations then"
+	case tocommit.OutOfTurn:
+		reason = unclear + "that commit didn't reach it, and was deployed elsewhere out of order"
 	default:
 		reason = unclear + "they don't go back that far"
 	}
@@ -142,7 +159,7 @@ func (p Plan) commitNotes(e Effect) (notes []string) {
 		switch {
 		case t.then.Obstacle == tocommit.NothingYet:
 			notes = append(notes, t.owner()+" had no generation at "+c.name()+", so it stays")
-		case t.then.IsInPlace && t.isSystem():
+		case t.then.IsInPlace && t.isSystem() && e.KeepsSystem:
 			notes = append(notes, "the host already has the system that it had at "+c.name())
 		case len(t.then.Undoes) > 0 && t.isSystem():
 			notes = append(notes, "undoing "+describeUndone(t.then.Undoes))
@@ -153,8 +170,8 @@ func (p Plan) commitNotes(e Effect) (notes []string) {
 			notes = append(notes, t.notes(e.MakesBootEntry)...)
 		}
 	}
-	if rotated := p.rotatedSinceCommit(); len(rotated) > 0 {
-		notes = append(notes, "these secrets have changed since that commit, and keep their new values: "+report.Some(rotated))
+	if len(e.IrreversibleSecrets) > 0 {
+		notes = append(notes, "these secrets have changed since that commit, and keep their new values: "+report.Some(e.IrreversibleSecrets))
 	}
 	return notes
 }

@@ -56,6 +56,10 @@ func TestToACommit(t *testing.T) {
 		{"another host's commit", 3, unchanged, "generation 2 (system2) | undoing 2 deploys: 55555555 by ann, 44444444 by ann"},
 		{"already there", 5, unchanged, "generation 4 (system5) | the host already has the system that it had at commit 55555555"},
 		{"an unknown commit", 7, unchanged, "no host that answered has a record of commit 77777777; it has changed none of them, or was never deployed from a clean checkout"},
+		{"git shows that it came too early", 3, func(in *Input) { in.Request.Commit.Ancestors = []string{hashOf(4)} },
+			"the records don't show what the host had at commit 33333333: that commit didn't reach it, and was deployed elsewhere out of order"},
+		{"or too late", 3, func(in *Input) { in.Request.Commit.Descendants = []string{hashOf(2)} },
+			"the records don't show what the host had at commit 33333333: that commit didn't reach it, and was deployed elsewhere out of order"},
 		{"a deleted generation", 2, func(in *Input) { in.System.Commits.Generations = in.System.Commits.Generations[2:] },
 			"what the host had at commit 22222222 (system2) is not among its generations"},
 		{"another rollback's target doesn't count", 4, func(in *Input) { in.OtherRollbacks = []time.Time{{}} }, "generation 3 (system4) | undoing 1 deploy: 55555555 by ann"},
@@ -85,9 +89,12 @@ func TestToACommit(t *testing.T) {
 		for _, profile := range p.Profiles {
 			end = cmp.Or(end, p.ProfileRefusal(profile.Profile))
 		}
-		got := strings.Join(slices.Concat([]string{p.Describe()}, p.Notes(Effect{})), " | ")
+		got := strings.Join(slices.Concat([]string{p.Describe()}, p.Notes(Effect{KeepsSystem: p.System.then.IsInPlace, IrreversibleSecrets: p.Rotated()})), " | ")
 		if end != nil {
 			got = end.Reason.Whole()
+		}
+		if p.MayHaveNewerSecrets() != strings.HasSuffix(tt.want, "token") {
+			t.Errorf("%s: may have newer secrets: %t", tt.name, p.MayHaveNewerSecrets())
 		}
 		if got != tt.want || p.Candidates() != nil {
 			t.Errorf("%s:\n got %s\nwant %s", tt.name, got, tt.want)

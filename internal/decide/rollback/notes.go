@@ -53,7 +53,7 @@ type Effect struct {
 	KeepsSystem bool
 	// PlacesSecrets says that the job writes secrets, and RestoresSecrets that those are the old values that the host has kept.
 	PlacesSecrets, RestoresSecrets bool
-	// IrreversibleSecrets are those of [Plan.RotatedByRun] that would keep their new values.
+	// IrreversibleSecrets are those of [Plan.Rotated] that would keep their new values.
 	IrreversibleSecrets []string
 	// MakesBootEntry and IsDryRun are from the goal.
 	MakesBootEntry, IsDryRun bool

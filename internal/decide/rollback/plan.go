@@ -137,8 +137,11 @@ func (p Plan) TouchesNothing() bool {
 	return p.in.Request != nil && !slices.ContainsFunc(p.all, isTouched)
 }
 
-// Specialisation is the one that --run returns to, "" for the base; nil to keep what the host runs.
+// Specialisation is the one that --run or --to COMMIT returns to, "" for the base; nil to keep what the host runs.
 func (p Plan) Specialisation() *string {
+	if p.System != nil && p.in.Request.ToCommit() {
+		return p.System.then.Specialisation
+	}
 	if p.System == nil || p.System.To.Rule != verdict.BeforeRun {
 		return nil
 	}
@@ -155,12 +158,25 @@ func (p Plan) Specialisation() *string {
 	return nil
 }
 
-// RotatedByRun names the secrets whose old values the run of --run has dropped.
-func (p Plan) RotatedByRun() []string {
-	if !p.in.Request.UndoesRun() {
-		return nil
+// Rotated names the secrets whose old values were dropped by the run of --run, or since the commit of --to.
+func (p Plan) Rotated() []string {
+	switch r := p.in.Request; {
+	case r.UndoesRun():
+		return r.Undo[p.in.Node].Secrets
+	case r.ToCommit():
+		return p.rotatedSinceCommit()
 	}
-	return p.in.Request.Undo[p.in.Node].Secrets
+	return nil
+}
+
+// MayHaveNewerSecrets reports whether a deploy of the commit of --to could bring back a secret that has been replaced since.
+func (p Plan) MayHaveNewerSecrets() bool {
+	if !p.in.Request.ToCommit() {
+		return false
+	}
+	found := p.in.Request.Commit.found
+	isUndated := found == nil || len(found.Runs) == 0
+	return len(p.rotatedSinceCommit()) > 0 || (isUndated && len(p.in.Secrets.Rotations) > 0)
 }
 
 // Mark completes a line of the host's history that takes this target. A named generation that is newer than the present one

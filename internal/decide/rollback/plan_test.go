@@ -213,7 +213,7 @@ func mentions(text string) func(bool) move {
 func TestAnotherJobHasNothingToRollBack(t *testing.T) {
 	var p Plan
 	refusal := cmp.Or(p.SystemRefusal("", false), p.SelectionRefusal(false), p.ProfileRefusal("tools"), p.RunRefusal(), p.UnclearRun())
-	said := slices.Concat(p.Notes(Effect{IsDryRun: true}), p.RotatedByRun())
+	said := slices.Concat(p.Notes(Effect{IsDryRun: true}), p.Rotated())
 	if refusal != nil || len(said) > 0 || p.Candidates() != nil || p.Describe() != "" || p.Specialisation() != nil {
 		t.Errorf("refuses with %v, says %q, and offers %v", refusal, said, p.Candidates())
 	}

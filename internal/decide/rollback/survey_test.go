@@ -196,7 +196,7 @@ func TestUndoingARunThatTheHostsShow(t *testing.T) {
 	isUsageError := question("a usage error", func(w *world) bool { return w.request.LacksRun() })
 	needsSurvey := question("needs a survey", func(w *world) bool { return w.request.NeedsSurvey() })
 	depends := question("depends on the survey", func(w *world) bool { return w.plan().DependsOnSurvey() })
-	rotated := question("rotated", func(w *world) string { return strings.Join(w.plan().RotatedByRun(), " ") })
+	rotated := question("rotated", func(w *world) string { return strings.Join(w.plan().Rotated(), " ") })
 	newer := broughtBy(runOf(theirs, 1, 4, 0))
 	situations{
 		"by its name":                    {newer, named(theirs), needsSurvey(true), survey, goesTo(3), depends(false), isUsageError(false)},

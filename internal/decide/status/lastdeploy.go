@@ -100,7 +100,9 @@ func (r Readings) WithEdits(edits Edits) Readings {
 	oldest := -1
 	for _, unit := range slices.Sorted(maps.Keys(edits.LastIn)) {
 		index := edits.LastIn[unit]
-		if !r.isSuspect(unit, trail[index]) {
+		// After a day, the deploys that have followed may matter more than the failure.
+		isTooLate := index > 0 && p.At.Sub(trail[index].time) > suspiciousFor
+		if isTooLate || !r.isSuspect(unit, trail[index]) {
 			continue
 		}
 		if slices.Contains(a.Crashing, unit) {

@@ -90,6 +90,7 @@ func TestAnEarlierDeployBehindAFailedUnit(t *testing.T) {
 		{"two deploys later", "a b c d", "bcd", 9, nil, []string{byB, toA, "also undoes 2 later deploys."}},
 		{"the last deploy", "a b", "b", 9, nil, []string{"the last deploy changed app.service: revision bbbbbbbb", toA, "!also undoes"}},
 		{"a day after that deploy", "a b c d", "bcd", 26, nil, []string{byB, none, "!also undoes"}},
+		{"a day has passed since", "a b c d", "bcd", 9, func(r *Readings, _ *host.Host) { r.Plan.At = hour(26) }, []string{byB, none}},
 		{"it failed before the later deploys", "a b c d", "bcd", 1, nil, []string{byB, toA}},
 		{"no deploy has changed it", "a b c", "0abc", 9, nil, []string{"!changed", none}},
 		{"the first deploy", "a b", "ab", 9, nil, []string{"revision aaaaaaaa", "rollback web --to 1", "1 later deploy."}},

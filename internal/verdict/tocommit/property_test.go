@@ -143,7 +143,7 @@ func TestEachHostGetsWhatItHadOrIsRefused(t *testing.T) {
 			}
 		}
 	}
-	for _, obstacle := range []Obstacle{0, NotRecorded, Gone, Bad, NoRecord, OtherTool, Unsettled, Overlap, Repeated} {
+	for _, obstacle := range []Obstacle{0, NotRecorded, Gone, Bad, BeyondRecords, OtherTool, Unsettled, Overlap, Repeated} {
 		if answers[obstacle] == 0 {
 			t.Errorf("no story has the answer %d", obstacle)
 		}

@@ -15,8 +15,10 @@ import (
 // Records are what a host remembers of its NixOS system, or of one other profile.
 type Records struct {
 	// Part is [nodemap.SystemProfile], or the name of the profile.
-	Node, Part  string
-	Changes     []host.Change
+	Node, Part string
+	Changes    []host.Change
+	// Rotations are the runs that have changed secrets, which may be all that a commit did.
+	Rotations   []host.Change
 	Generations []host.Generation
 	// Origins have the deploy records of the systems, as far as the host was asked for them.
 	Origins []host.Origin
@@ -33,7 +35,7 @@ const longHistory = 50
 // generations, the records also have commits from before that history begins.
 func OfSystem(node string, h host.Host) Records {
 	r := Records{
-		Node: node, Part: nodemap.SystemProfile, Changes: h.Changes, Generations: h.Generations,
+		Node: node, Part: nodemap.SystemProfile, Changes: h.Changes, Rotations: h.SecretFacts.Rotations, Generations: h.Generations,
 		Now: verdict.SystemSnapshot(h), Fates: verdict.SystemHistory(h).Fates,
 		MayBeCut: len(h.Changes)+len(h.Outcomes)+len(h.SecretFacts.Rotations) >= longHistory,
 	}

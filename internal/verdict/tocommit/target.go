@@ -19,8 +19,8 @@ const (
 	// Gone means that the system has no generation, and Bad that it has failed or never ran.
 	Gone
 	Bad
-	// NoRecord means that the host's records don't reach back to the commit's deploy, or that no host knows its time.
-	NoRecord
+	// BeyondRecords means that the host's records don't reach back to the commit's deploy, or that no host knows its time.
+	BeyondRecords
 	// OtherTool means that another tool has switched the host, and nothing shows whether that was before the commit's deploy.
 	OtherTool
 	// Unsettled means that the host didn't run its default then, as after a failed deploy.
@@ -29,6 +29,8 @@ const (
 	Overlap
 	// Repeated means that the commit was deployed several times, and that the host had different systems then.
 	Repeated
+	// OutOfTurn means that the commit was deployed when the host already had a later one, or before it got an earlier one.
+	OutOfTurn
 	// NothingYet means that the profile had no generation then.
 	NothingYet
 )
@@ -42,6 +44,8 @@ type Target struct {
 	Obstacle Obstacle
 	// IsInPlace says that the host already runs the system, and has it as its default.
 	IsInPlace bool
+	// Specialisation is the one that ran then, "" for the base; nil if no later deploy has recorded that.
+	Specialisation *string
 	// Undoes are the deploys that the host loses, the newest first.
 	Undoes []Deploy
 }
@@ -55,14 +59,28 @@ func (r Records) At(c Commit) Target {
 	case c.Hash == "":
 		return Target{Obstacle: NotRecorded}
 	}
-	if system := r.broughtBy(c.Hash); system != "" {
-		return r.target(system)
+	system := r.broughtBy(c.Hash)
+	if system == "" {
+		var obstacle Obstacle
+		system, obstacle = r.during(c)
+		if obstacle != 0 {
+			return Target{Obstacle: obstacle}
+		}
 	}
-	system, obstacle := r.during(c.Runs)
-	if obstacle != 0 {
-		return Target{Obstacle: obstacle}
+	t := r.target(system)
+	t.Specialisation = r.specialisationAfter(c, system)
+	return t
+}
+
+// specialisationAfter is the one that the next deploy has found, if the host still ran that system.
+func (r Records) specialisationAfter(c Commit, system string) *string {
+	for _, run := range c.Runs {
+		next := r.gapAt(run.Time).after
+		if next != nil && next.first.Run != nil && next.first.Before.Running == system {
+			return &next.first.Specialisation
+		}
 	}
-	return r.target(system)
+	return nil
 }
 
 // target says whether the host can return to a system.
@@ -122,7 +140,8 @@ func (r Records) broughtBy(commit string) string {
 
 // during returns the system that the host had at the time of a commit's runs. If one of them wanted the system that the host had
 // before or after it, that is the commit's own. Otherwise the times must decide, and all runs must give the same answer.
-func (r Records) during(runs []host.RunRecord) (string, Obstacle) {
+func (r Records) during(c Commit) (string, Obstacle) {
+	runs := c.Runs
 	for _, run := range runs {
 		g := r.gapAt(run.Time)
 		for _, system := range []string{g.left(), g.found.Profile} {
@@ -132,13 +151,16 @@ func (r Records) during(runs []host.RunRecord) (string, Obstacle) {
 		}
 	}
 	if len(runs) == 0 {
-		return "", NoRecord
+		return "", BeyondRecords
 	}
 	var systems []string
 	for _, run := range runs {
-		system, obstacle := r.at(run)
+		system, obstacle := r.inServiceAt(run)
 		if obstacle != 0 && obstacle != NothingYet {
 			return "", obstacle
+		}
+		if r.isOutOfTurn(c, run, system) {
+			return "", OutOfTurn
 		}
 		systems = append(systems, system)
 	}
@@ -149,6 +171,22 @@ func (r Records) during(runs []host.RunRecord) (string, Obstacle) {
 		return "", NothingYet
 	}
 	return systems[0], 0
+}
+
+// isOutOfTurn reports whether the commit wasn't the newest one for this host when one of its runs began, so that the system which
+// the host had then says nothing about it.
+func (r Records) isOutOfTurn(c Commit, run host.RunRecord, system string) bool {
+	next := r.gapAt(run.Time).after
+	catchesUpLater := next != nil && c.Others[next.commit()] == Earlier
+
+	var sources []Order
+	for _, e := range r.events() {
+		if e.commit() != "" && e.first.System == system {
+			sources = append(sources, c.Others[e.commit()])
+		}
+	}
+	isFromLaterCommit := slices.Equal(slices.Compact(sources), []Order{Later})
+	return catchesUpLater || isFromLaterCommit
 }
 
 // gap is the time between two events in a host's history.
@@ -186,14 +224,14 @@ func (r Records) gapAt(t time.Time) gap {
 	return g
 }
 
-// at returns the system that the host had when a run began, as the times of its records show.
-func (r Records) at(run host.RunRecord) (string, Obstacle) {
+// inServiceAt returns the system that the host had when a run began, as the times of its records show.
+func (r Records) inServiceAt(run host.RunRecord) (string, Obstacle) {
 	g := r.gapAt(run.Time)
 	switch {
 	case g.isOutOfOrder || isTooClose(g.before, run) || isTooClose(g.after, run):
 		return "", Overlap
 	case g.before == nil && r.MayBeCut:
-		return "", NoRecord
+		return "", BeyondRecords
 	case g.found.Running != g.found.Profile:
 		return "", Unsettled
 	case g.found.Profile == "" && g.left() == "":
@@ -205,7 +243,7 @@ func (r Records) at(run host.RunRecord) (string, Obstacle) {
 	case other == nil && g.found.Profile == g.left():
 		return g.left(), 0
 	case other == nil && g.before == nil:
-		return "", NoRecord
+		return "", BeyondRecords
 	case other != nil && isClear && other.Number == g.found.Generation && other.System == g.found.Profile:
 		return other.System, 0
 	}

@@ -92,7 +92,7 @@ func TestWhatAHostHadAtACommit(t *testing.T) {
 		{"the earlier generation is deleted", "c1 b1, c2 a2, c3 b3, delete b1", "b1", Gone},
 		{"the system has failed since", "c1 b1, c2 a2 b1, c3 b3, c4 b1<", "b1", Bad},
 		{"left degraded", "c1 b1, c2 b2!, c3 b3", "", Unsettled},
-		{"a cut history", "c1 b1, c2 a2, c3 b3, cut b", "", NoRecord},
+		{"a cut history", "c1 b1, c2 a2, c3 b3, cut b", "", BeyondRecords},
 		{"another tool afterwards", "c1 b1, c2 a2, other b7", "", OtherTool},
 		{"another tool's rollback has no time", "c1 b1, c4 b4, otherback b1, c2 a2", "", OtherTool},
 		{"another tool came before and went", "c1 b1, other b7, c2 a2, otherback b1, c3 b3", "", OtherTool},
@@ -156,7 +156,7 @@ func TestACommitThatFoundItsSystemInPlace(t *testing.T) {
 	if got := records[1].At(commit); got.System != "b2" || !got.IsInPlace {
 		t.Errorf("b gets %+v", got)
 	}
-	if got := records[0].At(commit); got.Obstacle != NoRecord {
+	if got := records[0].At(commit); got.Obstacle != BeyondRecords {
 		t.Errorf("nothing dates the commit, but a gets %+v", got)
 	}
 }
@@ -171,5 +171,54 @@ func TestAProfileThatCameLater(t *testing.T) {
 	})
 	if got := home.At(Survey("c2", f.records())); got.Obstacle != NothingYet {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestACommitThatWasDeployedOutOfTurn(t *testing.T) {
+	t.Parallel()
+	for story, want := range map[string]Target{
+		"c1 b1, c2 a2, c3 b3":                  {System: "b1"},
+		"c1 b1, c3 a3 b3, c2 a2":               {Obstacle: OutOfTurn},
+		"c1 b1, c3 a3 b3, back b1, c2 a2":      {System: "b1"},
+		"c1 b1, c3 b3, c4 b1, c2 a2":           {System: "b1"},
+		"c1 a1, c2 a2, c1 b1, c3 b3":           {Obstacle: OutOfTurn},
+		"c1 a1, c2 a2, c1 b1, c2 a4 b1, c3 b3": {System: "b1"},
+		"c0 b5, c2 a2, c3 b3, c1 b1":           {System: "b5"},
+	} {
+		records := play(story).records()
+		for _, name := range []string{"c0", "c1", "c2", "c3", "c4"} { // each is a day newer than the one before
+			revision := &host.Revision{Commit: hashOf(name), Committed: time.Unix(1e9, 0).AddDate(0, 0, int(name[1]))}
+			records[0].Origins = append(records[0].Origins, host.Origin{System: "a9", Deployed: &host.Stamp{Matches: []host.Revision{*revision}}})
+		}
+		if got := records[1].At(Survey("c2", records)); got.System != want.System || got.Obstacle != want.Obstacle {
+			t.Errorf("%s: got %+v, want %+v", story, got, want)
+		}
+	}
+}
+
+func TestACommitThatChangedOnlySecrets(t *testing.T) {
+	t.Parallel()
+	f := play("c1 a1 b1")
+	f.hosts[0].SecretFacts.Rotations = []host.Change{{Run: &host.RunRecord{Time: f.now, Commit: hashOf("c2"), By: host.Deployer{Machine: f.deployer}}}}
+	f.now = f.now.Add(time.Hour)
+	f.deploy("c3", visit{f.hosts[1], "b3", succeeds})
+	records := f.records()
+	if got := records[1].At(Survey("c2", records)); got.System != "b1" || got.Obstacle != 0 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestTheSpecialisationAtACommit(t *testing.T) {
+	t.Parallel()
+	f := play("c2 b2, c3 b3")
+	for i, c := range f.hosts[1].Changes {
+		f.hosts[1].Changes[i].Specialisation = "before " + c.System
+	}
+	records := f.records()
+	if got := records[1].At(Survey("c2", records)).Specialisation; got == nil || *got != "before b3" {
+		t.Errorf("at c2, got %v", got)
+	}
+	if got := records[1].At(Survey("c3", records)).Specialisation; got != nil {
+		t.Errorf("no deploy has followed c3, but got %q", *got)
 	}
 }
