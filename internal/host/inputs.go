@@ -169,7 +169,7 @@ func (f *InputFacts) matters(in Watched) bool {
 		return false
 	case unit == nil:
 		return true
-	case in.Kind == WatchedUnit && (!forbidsRestart(unit) || onlyReloads(unit)): // the switch has seen to it
+	case in.Kind == WatchedUnit && (!systemd.ForbidsRestart(unit) || onlyReloads(unit)): // the switch has seen to it
 		return false
 	}
 	return isAtWork(unit, in.Kind)

@@ -90,7 +90,7 @@ func obstacleOf(name string, unit systemd.Unit, lacksSecret []string) Obstacle {
 		return LacksSecret
 	case unit.IsTimerJob():
 		return TimerJob
-	case forbidsRestart(unit), onlyReloads(unit):
+	case systemd.ForbidsRestart(unit), onlyReloads(unit):
 		return ForbidsRestart
 	}
 	return ""
@@ -108,11 +108,6 @@ func isAtWork(unit systemd.Unit, input WatchedKind) bool {
 	}
 	hasStopCommand := unit["ExecStop"] != "" || unit["ExecStopPost"] != ""
 	return unit["SubState"] != "exited" || input == WatchedSecret || hasStopCommand && input != WatchedUnit
-}
-
-func forbidsRestart(unit systemd.Unit) bool {
-	refusals := unit.List("X-OnlyManualStart", "RefuseManualStart", "RefuseManualStop")
-	return slices.Contains(unit.List("X-RestartIfChanged"), "false") || slices.Contains(refusals, "true") || slices.Contains(refusals, "yes")
 }
 
 func onlyReloads(unit systemd.Unit) bool {

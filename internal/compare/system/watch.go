@@ -6,6 +6,7 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/units"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 )
 
 // WatchList says what a host notes while it switches between some systems: the inputs of each one's services, and the settings
@@ -38,9 +39,7 @@ func (s *System) settingsOf(unit string) units.Settings { return units.Parse(s.U
 // keepsOldSettings reports whether a switch leaves a daemon running although its unit has changed, and a person would restart it.
 func (s *System) keepsOldSettings(unit string) bool {
 	settings := s.settingsOf(unit)
-	forbidsRestart := settings.Last("X-RestartIfChanged") == "false" ||
-		slices.ContainsFunc([]string{"X-OnlyManualStart", "RefuseManualStart", "RefuseManualStop"}, settings.Flag)
-	return forbidsRestart && settings.Last("Type") != "oneshot" && !host.IsRoutineUnit(unit)
+	return systemd.ForbidsRestart(settings) && settings.Last("Type") != "oneshot" && !host.IsRoutineUnit(unit)
 }
 
 // effectiveSettings returns, in one line, those lines of a unit that only a restart applies. Hosts keep this text until they reboot,

@@ -41,6 +41,15 @@ func (d definition) flag(section, key string, byDefault bool) bool {
 	return isOn(values[len(values)-1])
 }
 
+// Says reports whether a setting that forbids restarts has this value, in the section in which switch-to-configuration looks for it.
+func (d definition) Says(key string, isOn bool) bool {
+	section := "Unit"
+	if key == "X-RestartIfChanged" {
+		section = "Service"
+	}
+	return d.flag(section, key, !isOn) == isOn
+}
+
 // words returns the space-separated values of some keys.
 func (d definition) words(section string, keys ...string) (all []string) {
 	for _, key := range keys {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
+	"github.com/deploy-ssh/deploy-ssh/internal/host/systemd"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
@@ -46,11 +47,6 @@ func (d definition) addresses() map[string]string {
 	return all
 }
 
-func (d definition) forbidsRestart() bool {
-	manual := d.flag("Unit", "RefuseManualStop", false) || d.flag("Unit", "RefuseManualStart", false) || d.flag("Unit", "X-OnlyManualStart", false)
-	return manual || !d.flag("Service", "X-RestartIfChanged", true) || d.flag("Service", "X-ReloadIfChanged", false)
-}
-
 // movedSockets follows restart_moved_sockets in switching/units.sh.
 func (p *predictor) movedSockets(out Prediction) (all []Socket) {
 	for _, unit := range lists.Without(lists.Union(out.Ignored), out.Dependents) {
@@ -69,7 +65,8 @@ func (p *predictor) movedSockets(out Prediction) (all []Socket) {
 			stays := p.runs(service) && !p.stop[service] && !slices.Contains(out.StayDown, service)
 			if stays || p.start[service] || slices.Contains(out.Wanted, service) {
 				d, _ := p.after.load(service, p.after.fileOf(service))
-				socket.Service, socket.Blocked = service, socket.Service != "" || d.forbidsRestart()
+				isKept := systemd.ForbidsRestart(d) || d.flag("Service", "X-ReloadIfChanged", false)
+				socket.Service, socket.Blocked = service, socket.Service != "" || isKept
 			}
 		}
 		all = append(all, socket)

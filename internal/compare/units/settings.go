@@ -67,4 +67,12 @@ func (s Settings) Last(key string) string {
 // Flag reports whether a boolean setting is on.
 func (s Settings) Flag(key string) bool { return isOn(s.Last(key)) }
 
+// Says reports whether the last value of a boolean setting is this one. NixOS writes "false" to turn one off.
+func (s Settings) Says(key string, isOn bool) bool {
+	if isOn {
+		return s.Flag(key)
+	}
+	return s.Last(key) == "false"
+}
+
 func isOn(value string) bool { return slices.Contains([]string{"1", "yes", "true", "on"}, value) }
