@@ -57,6 +57,7 @@ func (w *Worker) Deploy(ctx context.Context, gates Gates) report.Result {
 		take(job.Restart, w.restartUnits)
 		take(job.Profiles, w.profiles.Activate)
 		w.contain(func() { w.reviveUnits(ctx) })
+		w.contain(func() { w.startStranded(ctx) })
 		take(job.After, w.steps.take)
 		take(job.Review, w.steps.review)
 
@@ -144,6 +145,7 @@ func (w *Worker) cleanUp(ctx context.Context) {
 	w.rereadStale(ctx)
 	w.recheckAccounts(ctx)
 	w.noteRollbacks(patient)
+	w.checkStranded(patient)
 	w.diagnose(ctx)
 	w.readHistory(ctx)
 	w.findDowngrades(patient)

@@ -120,7 +120,7 @@ func (w Planner) describe(ctx context.Context, p *report.Planned, o PlanOptions)
 	case v == verdict.Unchanged || v == verdict.Updated:
 		p.Now.Label, p.NextGeneration = p.WantedLabel, plan.Host.Generation
 		notes, suspects := w.steps.unheld(ctx, false)
-		p.Warnings, p.MayBeUnwell = append(p.Warnings, notes...), len(suspects) > 0
+		p.Warnings, p.MayBeUnwell = append(p.Warnings, notes...), len(suspects) > 0 || w.Record.Stranded().MayHaveAny()
 		p.Warnings = p.Warnings.Add(w.Record.System().StoppedNotes()...)
 		p.Warnings = p.Warnings.Add(w.Record.System().StaleNotes()...)
 	case !plan.SystemDue && (len(plan.Targets) > 0 || w.system == nil):

@@ -42,15 +42,22 @@ func (w *Worker) reviveUnits(ctx context.Context) {
 	if !w.lock.allowsStarts(ctx) {
 		return
 	}
-	w.Log.Doing(report.Watch, "starting "+strings.Join(units, ", ")+" again")
-	err = w.Session.Run(ctx, reviveScript(units, cmp.Or(w.job.Settings.SwitchLimit(), startLimit)))
-	if err == nil {
-		// These units have outlasted the settle time before, and the run may have no pause.
-		wait.For(ctx, verdict.Grace)
-		_, err = w.steps.readSteady(ctx, w.Record.Plan().ToBoot())
-	}
+	_, err = w.startAgain(ctx, units)
 	w.Record.Add(record.Revived{Units: units, Failure: w.Fail(ctx, err)})
 	w.steps.forgetChecks()
+}
+
+// startAgain starts some failed units, if there are any, and reads the host when its services are steady.
+func (w *Worker) startAgain(ctx context.Context, units []string) (host.Host, error) {
+	if len(units) > 0 {
+		w.Log.Doing(report.Watch, "starting "+strings.Join(units, ", ")+" again")
+		if err := w.Session.Run(ctx, reviveScript(units, cmp.Or(w.job.Settings.SwitchLimit(), startLimit))); err != nil {
+			return host.Host{}, err
+		}
+		// Such units may have outlasted the settle time before, and the run may have no pause.
+		wait.For(ctx, verdict.Grace)
+	}
+	return w.steps.readSteady(ctx, w.Record.Plan().ToBoot())
 }
 
 func reviveScript(units []string, limit time.Duration) remote.Script {

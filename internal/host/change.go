@@ -40,6 +40,8 @@ type Change struct {
 	Secrets []string `json:"secrets,omitempty"`
 	// Failed is set in a line with [ForOutcome], unless that line says that the last failure is over.
 	Failed *Failure `json:"failed,omitempty"`
+	// Stranded is set in a line with [ForOutcome] while the host has such services.
+	Stranded *Stranded `json:"stranded,omitempty"`
 }
 
 // ChangeStep says what a host did with a system.
@@ -156,6 +158,7 @@ func parseChange(line string) (c Change, ok bool) {
 func parseSystemChange(h *Host, line string) error {
 	c, ok := parseChange(line)
 	h.followFailure(c)
+	h.followStranded(c)
 	rotations := &h.SecretFacts.Rotations
 	switch isRotation := c.Purpose == ForSecrets && c.Run != nil && c.JSON() != ""; {
 	case isRotation && len(c.Secrets) > 0:

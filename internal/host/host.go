@@ -199,6 +199,10 @@ type Host struct {
 	ActivatedAt, ProfileSetAt int64 `json:"-"`
 	// Failure is that of the last deploy or rollback; nil if the history shows none.
 	Failure *Failure `json:"-"`
+	// Stranded is what the last outcome in the history says about services that fail since a downgrade; nil if it names none.
+	Stranded *Stranded `json:"-"`
+	// Tried are the base systems that the host has begun to run, or to roll back from, since its last boot entry or good outcome.
+	Tried []string `json:"-"`
 	// OtherProfiles has the generations in system-profiles, each with its profile's name as its label. They are read with Generations.
 	OtherProfiles []Generation `json:"-"`
 	// Chosen is the toplevel that the probe of a rollback has examined; empty when there is none or the host was not asked.

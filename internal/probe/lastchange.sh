@@ -8,6 +8,7 @@
 # The host may still run another system, so it also prints the last watch if that has failed, and the last line of each system whose
 # watch has failed or not finished; see verdict.OpenWatch.
 # It prints nothing and fails if the last deploy or the running system has failed, or if another tool has moved the profile.
+# It does the same if services may have been downgraded; see package stranded.
 last_changes() {
     [ ! -r /nix/var/deploy-ssh-history ] || awk -v wanted="\":\"$toplevel\"" -v running="\"system\":\"${current:-}\"" '
         { lines[NR] = $0; name = match($0, /"system":"[^"]*"/) ? substr($0, RSTART, RLENGTH) : "" }
@@ -17,8 +18,11 @@ last_changes() {
         $1 != "kept" || /"watch":/ { latest[name] = NR }
         $1 != "kept" || /"purpose":"(outcome|rollback)"/ { has_failed = /"failed":/ }
         $1 == "boot" { is_moved = name != "" && name != running }
+        /"purpose":"outcome"/ { is_stranded = /"stranded":/ }
+        $1 == "boot" || /"purpose":"outcome"/ && !/"failed":/ { has_left = 0 }
+        ($1 == "test" || $1 == "trial") && name != "" && running !~ /""$/ && name != running { has_left = 1 }
         END {
-            if (has_failed || is_moved || lines[latest[running]] ~ /"state":"failed"|"purpose":"failure"/) exit 1
+            if (has_failed || is_moved || is_stranded || has_left || lines[latest[running]] ~ /"state":"failed"|"purpose":"failure"/) exit 1
             chosen[last]; chosen[watch]
             if (lines[other] ~ /"state":"failed"/) { chosen[other]; chosen[latest[other_name]] }
             for (name in latest) if (lines[latest[name]] ~ /"state":"(failed|unfinished)"/) chosen[latest[name]]

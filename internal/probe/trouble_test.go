@@ -9,6 +9,7 @@ import (
 
 func TestDeployReadsTheWholeHistoryOnlyAfterTrouble(t *testing.T) {
 	const deployed, failed = `boot {"system":"/a"}`, `kept {"system":"/b","purpose":"outcome","failed":{}}`
+	const stranded = `kept {"system":"/a","purpose":"outcome","stranded":{}}`
 	history := func(lines ...string) tree {
 		return tree{"/nix/var/deploy-ssh-history": strings.Join(lines, "\n") + "\n"}
 	}
@@ -23,6 +24,11 @@ func TestDeployReadsTheWholeHistoryOnlyAfterTrouble(t *testing.T) {
 		{name: "a failed deploy", files: history(deployed, failed), want: "history yes"},
 		{name: "another tool has moved the profile", files: history(`boot {"system":"/b"}`), want: "history yes"},
 		{name: "then a good one", files: history(failed, deployed)},
+		{name: "a system that the host has left", files: history(deployed, `test {"system":"/b"}`, `test {"system":"/a"}`), want: "history yes"},
+		{name: "a good deploy since", files: history(`test {"system":"/b"}`, `test {"system":"/a"}`, deployed)},
+		{name: "or a good outcome", files: history(deployed, `test {"system":"/b"}`, `kept {"system":"/a","purpose":"outcome"}`)},
+		{name: "a stranded service", files: history(stranded, deployed), want: "history yes"},
+		{name: "that has recovered", files: history(stranded, deployed, `kept {"system":"/a","purpose":"outcome"}`)},
 		{name: "or an unchanged one", files: history(failed, `kept {"system":"/a","purpose":"outcome"}`)},
 	})
 }

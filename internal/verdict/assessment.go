@@ -9,6 +9,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/host/guests"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/stranded"
 )
 
 // Assessment is the one story about a host, which plans, results, status and rollbacks all tell. It follows from a single reading,
@@ -54,6 +55,8 @@ type Assessment struct {
 	Downgraded []string
 	// FailedDowngrades are those after which units have failed. No rollback to another system helps then.
 	FailedDowngrades []string
+	// Stranded are the services that have failed since such a downgrade. They are among the Blamed.
+	Stranded stranded.Services
 	// RebootHelps says that a reboot starts the running system or one that was staged, and doesn't undo anything.
 	RebootHelps bool
 	// EntryObstacle is why a running system whose deploy has failed must not become the boot default. If it is empty, the system's files decide.
@@ -93,6 +96,7 @@ func Assess(h host.Host, ignores func(unit string) bool) Assessment {
 	}
 	a.assessUnits(h, ignores)
 	a.assessGuests(h)
+	a.AddStranded(stranded.OnHost(h))
 	a.assessData(h)
 	a.assessBoot(h, fates[h.Profile])
 	return a
@@ -186,6 +190,25 @@ func (a *Assessment) suspects(h host.Host) (units []string) {
 		units = append(units, watch.Units...)
 	}
 	return units
+}
+
+// AddStranded blames the failed and crashing services that some evidence shows to be stranded.
+func (a *Assessment) AddStranded(evidence stranded.Evidence) {
+	a.Stranded = evidence.Among(slices.Concat(a.Failed, a.Crashing))
+	if len(a.Stranded) == 0 {
+		return
+	}
+	a.Blamed = lists.Distinct(a.Blamed, a.Stranded.Units())
+	a.StillFails = true
+	if a.Failure != nil && a.Failure.NewSystem { // if that deploy has brought the older version, its rollback leads back to the data
+		return
+	}
+	if len(a.Downgraded) == 0 {
+		a.Downgraded = a.Stranded.Downgrades()
+	}
+	if len(a.FailedDowngrades) == 0 {
+		a.FailedDowngrades = a.Stranded.Downgrades()
+	}
 }
 
 // assessData withdraws a rollback that would lead further away from data which a newer version has opened.

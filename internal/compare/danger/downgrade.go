@@ -12,14 +12,15 @@ import (
 // year matches a version that begins with a year or a date.
 var year = regexp.MustCompile(`^v?(?:19|20)\d\d`)
 
-func isMajorDowngrade(u upgrade.Upgrade) bool {
+// IsMajorDowngrade reports whether a change leads to a lower major version. A year is no major version.
+func IsMajorDowngrade(u upgrade.Upgrade) bool {
 	return u.Major && u.IsLower() && !year.MatchString(u.Before)
 }
 
 // MajorDowngrades returns the services that get a lower major version of their own program, and not of a plugin or a tool.
 func MajorDowngrades(before, after *system.System) []upgrade.Candidate {
 	return slices.DeleteFunc(upgrade.Find(before, after), func(u upgrade.Candidate) bool {
-		if !isMajorDowngrade(u.Upgrade) {
+		if !IsMajorDowngrade(u.Upgrade) {
 			return true
 		}
 		s := after.Services[u.Service]

@@ -36,7 +36,7 @@ func (c *Change) Shown() []Danger {
 func Remembered(downgrades []string, isRollback bool) (all []Danger) {
 	c := Change{Rollback: isRollback}
 	for _, text := range downgrades {
-		if u, ok := upgrade.Parse(text); ok && isMajorDowngrade(u) {
+		if u, ok := upgrade.Parse(text); ok && IsMajorDowngrade(u) {
 			all = append(all, c.danger("downgrade", Data, opensNewer(u.Service+".service", u)))
 		}
 	}

@@ -101,6 +101,9 @@ func (e LookedLast) assess(r *Record) (f finding) {
 
 // Diagnosis says what to ask the host of a failed node: the journal of these units, or else whether it lacks room.
 func (r Outcome) Diagnosis() (units []string, room bool) {
+	if failure := r.Stranded().Failure(); failure != nil {
+		return failure.Units, false
+	}
 	d := *r.End()
 	if d.Verdict.Row().Class != verdict.Failed || d.Verdict == verdict.WrongHost {
 		return nil, false

@@ -97,13 +97,14 @@ func (r Outcome) OutcomeLine(id string) *host.Change {
 		remembered = nil // their lines have ended it
 	}
 	v := r.End().Verdict
+	stranded, strandedIsNews := r.Stranded().toRemember()
 	switch {
-	case reflect.DeepEqual(f, remembered), !p.Goal.ChangesHosts(), v == verdict.Unknown, v == verdict.Superseded:
+	case reflect.DeepEqual(f, remembered) && !strandedIsNews, !p.Goal.ChangesHosts(), v == verdict.Unknown, v == verdict.Superseded:
 		return nil
 	case f == nil:
-		return &host.Change{Deploy: id, System: p.ToBoot(), Purpose: host.ForOutcome}
+		return &host.Change{Deploy: id, System: p.ToBoot(), Purpose: host.ForOutcome, Stranded: stranded}
 	}
-	return &host.Change{Deploy: id, System: f.System, Purpose: host.ForOutcome, Failed: f}
+	return &host.Change{Deploy: id, System: f.System, Purpose: host.ForOutcome, Failed: f, Stranded: stranded}
 }
 
 // leavesTest reports whether a good deploy leaves the host on a system that the next reboot ends.

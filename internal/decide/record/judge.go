@@ -44,6 +44,10 @@ func Judge(r *Record, call advice.Call) report.Result {
 	if unwell, ok := last[Unwell](r); ok && d.Verdict.Good() {
 		d = verdict.Decision{Verdict: verdict.AfterFailed, Reason: message.Text(unwell), Cause: cause.Cause{Kind: cause.Unwell}}
 	}
+	if failure := r.Stranded().Failure(); failure != nil { // it explains a failed health check, too
+		d = *failure
+	}
+	result.Notes = result.Notes.Add(r.Stranded().acceptedNote())
 	if d.Verdict == verdict.Locked {
 		d.Reason = message.Of(d.Reason, prefixed("\n", now.SwitchJobsNote()))
 	}

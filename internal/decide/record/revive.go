@@ -29,10 +29,15 @@ func (r System) RevivalIsDue() bool {
 
 // Revivable returns the units to start, by a new reading. There are none if another deploy has come since the probe.
 func (r System) Revivable(now host.Host) []string {
-	if now.Running != r.plan.Host.Running || (now.Hold != nil && !r.plan.Holds && !r.plan.Lock.TakesOver) {
+	if r.isOvertaken(now) {
 		return nil
 	}
 	return verdict.Revivable(*r.plan.WatchToRevive(), now, r.blame())
+}
+
+// isOvertaken reports whether a new reading shows that another deploy has come since the probe.
+func (r System) isOvertaken(now host.Host) bool {
+	return now.Running != r.plan.Host.Running || (now.Hold != nil && !r.plan.Holds && !r.plan.Lock.TakesOver)
 }
 
 // HasRevived reports whether the deploy has started such units.

@@ -288,12 +288,12 @@ type Unwell message.Text
 
 func (Unwell) assess(*Record) finding { return finding{} }
 
-// IsOnlyUnwell reports whether the node has failed only by a health check of a host that was up to date. That holds back no other
-// node, which may bring the fix.
+// IsOnlyUnwell reports whether the node has failed only by a health check of a host that was up to date, or by stranded services.
+// That holds back no other node, which may bring the fix.
 func (r Outcome) IsOnlyUnwell() bool {
 	isIdle := r.plan.Work == steps.Nothing && r.plan.Policy.BringsSystem && !r.touched()
 	hasFailedAsStep := isIdle && r.End().Verdict == verdict.AfterFailed && r.checkFailed()
-	return hasFailedAsStep || (r.End().Verdict.Good() && happened[Unwell](r.Record))
+	return hasFailedAsStep || (r.End().Verdict.Good() && happened[Unwell](r.Record)) || r.Stranded().Failure() != nil
 }
 
 // AfterSteps names the test login that follows steps on the host.

@@ -7,6 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/upgrade"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/upgrades"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/stranded"
 )
 
 // This file has what the next boot and a rollback would do to a host.
@@ -53,6 +54,8 @@ func (r Readings) Returns() upgrades.Returns {
 	}
 	if len(a.Downgraded) == 0 && h.Unproven != nil && h.Running == h.Unproven.Before { // the deployer was gone when the timer rolled back
 		returns.Made = upgrades.MovesTo(h.Running, h.Unproven.Systems...)
+	} else if len(a.Downgraded) == 0 && len(a.Failed) > 0 && h.BaseOf(h.Running) == h.Profile { // and the host has rebooted since
+		returns.Made = upgrades.MovesTo(h.BaseOf(h.Running), stranded.Left(h)...)
 	}
 	return returns
 }
@@ -70,7 +73,11 @@ func (r Readings) findDowngrades(s *report.Status) {
 	found := r.Downgrades
 	s.Notes = append(s.Notes, upgrades.Downgraded(r.Plan.Assessment)...)
 	if len(found.Made) > 0 {
-		s.Notes = append(s.Notes, "the rollback of the last deploy has "+upgrade.Downgrading("d", found.Made)+upgrades.DataStays)
+		what := "the rollback of the last deploy"
+		if h := r.Plan.Host; h.Unproven == nil && len(stranded.Left(h)) > 0 {
+			what = "returning to this system"
+		}
+		s.Notes = append(s.Notes, what+" has "+upgrade.Downgrading("d", found.Made)+upgrades.DataStays)
 	}
 	s.Notes = append(s.Notes, upgrades.Downgrades{ByRollback: found.ByRollback, Failure: found.Failure}.Lines().Whole()...)
 	if byReboot := r.downgradesByReboot(); len(byReboot) > 0 {

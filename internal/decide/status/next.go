@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
+	"github.com/deploy-ssh/deploy-ssh/internal/verdict/stranded"
 )
 
 // This file has the next steps, and the findings that bring a command of their own.
@@ -46,6 +47,9 @@ func (r Readings) advise(s *report.Status, call advice.Call) {
 // broken collects the facts that the advice goes by.
 func (r Readings) broken(s *report.Status) advice.Broken {
 	h, a := r.Plan.Host, r.Plan.Assessment
+	if len(a.Stranded) == 0 {
+		a.AddStranded(stranded.Evidence{Returns: stranded.Listed(r.Downgrades.Made)})
+	}
 	isOutdated := slices.ContainsFunc(s.Findings, func(f report.Finding) bool { return f.Condition == report.Outdated })
 	systemIsOpen := verdict.Unproven(h) || a.Failure != nil || len(h.Lists) > 0 || len(h.BootLog.Snippets) > 0
 	return advice.Broken{

@@ -252,6 +252,13 @@ func TestJudge(t *testing.T) {
 		{"the timer has", func(r *Readings, _ *host.Host) { r.Downgrades.Made = downgrade }, report.Fine, []string{"the rollback of the last deploy has downgraded app 3 → 2"}},
 		{"an older version fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}, FailedDowngrades: []string{"app 3 → 2"}})),
 			report.Broken, []string{"downgraded app 3 → 2", "backup", "!deploy-ssh rollback", "!" + deploy, "!revert"}},
+		{"it still fails after a reboot and a deploy", all(fails(app), func(_ *Readings, h *host.Host) {
+			h.Stranded = &host.Stranded{System: newSystem, Services: map[string]string{app: "app 3 → 2"}}
+		}), report.Broken, []string{"since the host downgraded app 3 → 2.", "backup", "!deploy-ssh rollback"}},
+		{"it fails after a return that no deploy has seen", all(fails(app), func(r *Readings, h *host.Host) {
+			h.Tried = []string{oldSystem}
+			r.Downgrades.Made = []upgrade.Upgrade{{Service: "app", Program: "app", Before: "3", After: "2", Major: true, Downgrade: true}}
+		}), report.Broken, []string{"returning to this system has downgraded app 3 → 2", "backup", "!deploy-ssh rollback"}},
 		{"an older setting fails", all(failedRollback, remembers(host.Failure{System: oldSystem, Verdict: "degraded", Units: []string{app}})), report.Broken, []string{"rollback web --to 1"}},
 		{"an older version fails after an automatic rollback", all(runsOld, tried, unproven, fails(app), remembers(host.Failure{System: newSystem, Verdict: string(verdict.WentBack), Downgrades: map[string][]string{oldSystem: {"app 3 → 2"}}})),
 			report.Broken, []string{"since the host downgraded app 3 → 2.", "!deploy-ssh rollback"}},

@@ -85,6 +85,7 @@ const (
 	SessionHangs
 	StepFailed // after a reboot
 	Unwell     // a health check fails on a host that is up to date
+	Stranded   // a service has failed since a downgrade
 	Halted
 	SecretsAmiss
 	FailedUnits

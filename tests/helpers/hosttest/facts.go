@@ -172,13 +172,19 @@ func (m *Machine) sayHistory(f *factLines) {
 
 // mayBeUnwell reports whether lastchange.sh prints the whole history.
 func (m *Machine) mayBeUnwell() bool {
-	isMoved := false
+	var isMoved, hasLeft, isStranded bool
 	for _, line := range m.Changes {
-		if strings.HasPrefix(line, "boot ") {
-			isMoved = !strings.Contains(line, `"system":"`+m.Running+`"`)
+		isOfOther := !strings.Contains(line, `"system":"`+m.Running+`"`)
+		switch step, _, _ := strings.Cut(line, " "); {
+		case step == "boot":
+			isMoved, hasLeft = isOfOther, false
+		case step == "test" || step == "trial":
+			hasLeft = hasLeft || isOfOther
+		case strings.Contains(line, `"purpose":"outcome"`):
+			isStranded, hasLeft = strings.Contains(line, `"stranded":`), false
 		}
 	}
-	return isMoved || m.Running != m.SystemProfile || m.Unproven != nil || m.UnseenReboot != nil || strings.Contains(strings.Join(m.Changes, ""), `"fail`)
+	return isMoved || hasLeft || isStranded || m.Running != m.SystemProfile || m.Unproven != nil || m.UnseenReboot != nil || strings.Contains(strings.Join(m.Changes, ""), `"fail`)
 }
 
 // withoutSystem is what nosystem.sh prints.

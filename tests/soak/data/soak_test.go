@@ -12,7 +12,12 @@ import (
 func TestNoOrderIsLost(t *testing.T) {
 	tooltest.Slow(t)
 	const seed = 1
-	s := &Soak{Seed: seed, Histories: history.Generate(seed, 30, false), Hosts: 6, Library: "../../../nix", Log: t.Output()}
+	// Random histories seldom come to an apply that has nothing to change on a host whose service is too old for its files.
+	stranded, err := history.Parse("auto-rollback: upgrade break apply reboot fix revert apply")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &Soak{Seed: seed, Histories: append(history.Generate(seed, 30, false), stranded), Hosts: 6, Library: "../../../nix", Log: t.Output()}
 	if err := s.Run(t.Context(), rig.Start(t, s.Rig()), t.Output()); err != nil {
 		t.Fatal(err)
 	}
