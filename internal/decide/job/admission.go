@@ -81,7 +81,7 @@ func (p *Plan) notes() []string {
 	activationNamesThem := !p.IsUpToDate && p.Needs(verdict.ActActivate)
 	if len(h.FailedUnits) > 0 && !activationNamesThem {
 		what := "failed units: "
-		if p.Secrets.Due || !p.IsUpToDate || p.WatchToRevive() != nil { // secrets, steps and a new start may repair them
+		if p.Secrets.Due || !p.IsUpToDate || p.WatchToRevive() != nil || len(p.Assessment.Stranded) > 0 { // secrets, steps and a new start may repair them
 			what = "failed before this deploy: "
 		}
 		all = append(all, what+strings.Join(h.FailedUnits, ", "))

@@ -20,8 +20,14 @@ type Services map[string]string
 // Units returns their names, sorted.
 func (s Services) Units() []string { return slices.Sorted(maps.Keys(s)) }
 
-// Downgrades returns their downgrades, sorted and each once.
-func (s Services) Downgrades() []string { return slices.Compact(slices.Sorted(maps.Values(s))) }
+// Downgrades returns their downgrades, sorted. Services that share a program count once.
+func (s Services) Downgrades() []string {
+	withoutService := func(text string) string {
+		versions, _, _ := strings.Cut(text, " (")
+		return versions
+	}
+	return slices.CompactFunc(slices.Sorted(maps.Values(s)), func(a, b string) bool { return withoutService(a) == withoutService(b) })
+}
 
 // Reason says why they fail a deploy.
 func (s Services) Reason() string {

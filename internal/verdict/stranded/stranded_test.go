@@ -87,3 +87,11 @@ func TestOnlyAWholeHistoryShowsWhatTheHostHasLeft(t *testing.T) {
 		t.Errorf("all of it: got %v", got)
 	}
 }
+
+func TestTheReasonNamesEachProgramOnce(t *testing.T) {
+	all := Services{shop: "shop 2 → 1", "worker.service": "shop 2 → 1 (worker)", "mail.service": "mail 4 → 3"}
+	const want = "still failing since the host downgraded mail 4 → 3, shop 2 → 1: mail.service, shop.service, worker.service"
+	if got := all.Reason(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
