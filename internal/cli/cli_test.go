@@ -183,7 +183,7 @@ func TestParse(t *testing.T) {
 	want := map[string]bool{}
 	for line, good := range map[string]bool{
 		".#nodes": true, "apply .#nodes --option cores 4 -- --refresh": true, "status --help": true,
-		"apply": true, "-v": false, ".#nodes --gaol boot": false, "aply .#nodes": false, ".#nodes --goal fly": false, "rollback .#nodes --to x": false,
+		"apply": true, "-v": false, ".#nodes --gaol boot": false, "aply .#nodes": false, ".#nodes --goal fly": false, "rollback .#nodes --to 0": false,
 	} {
 		want[line] = good
 		got[line] = Parse(strings.Fields(line)) == nil

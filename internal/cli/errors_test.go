@@ -31,7 +31,7 @@ func TestHintOfHelp(t *testing.T) {
 		{".#nodes --settle-time 2", "write a number with its unit, such as 30s or 5m\ndeploy-ssh: hint: deploy-ssh apply --help"},
 		{".#nodes -p", "hint: deploy-ssh apply --help"},
 		{".#nodes --reboot --goal test", "hint: deploy-ssh apply --help"},
-		{"rollback .#nodes --to web1", "write a whole number\ndeploy-ssh: hint: deploy-ssh rollback --help"},
+		{"rollback .#nodes --to 0", "must be at least 1\ndeploy-ssh: hint: deploy-ssh rollback --help"},
 		{"status .#nodes --no-evl", "hint: deploy-ssh status --help"},
 		{"exec .#nodes", "hint: deploy-ssh exec --help"},
 	} {
@@ -50,7 +50,7 @@ func TestBadValuesOfFlags(t *testing.T) {
 		"apply --replace=a\"b":      `--replace a"b: write names separated by commas, without quotes`,
 		"apply --eval-processes 0":  "--eval-processes 0: must be at least 1",
 		"rollback --to 0":           "--to 0: must be at least 1",
-		"rollback --to=":            `--to "": write a whole number`,
+		"rollback --to=":            `--to "": expected a generation's number or a commit`,
 	} {
 		if code, _, stderr := run(t, strings.Fields(args)...); code != verdict.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("deploy-ssh %s: expected %s, got exit code %d:\n%s", args, want, code, stderr)

@@ -91,7 +91,7 @@ func flagsIn(titles ...string) []string {
 var commonFlags = []string{
 	"all", "local", "exclude", "run", "retry-failed", "root", "timeout", "from", "to", "goal", "reboot", "confirm-timeout", "dry-activate", "ask", "yes", "plan", "out", "diff",
 	"parallel", "canary", "no-eval", "build", "no-build", "build-on-target", "ask-password", "verbose", "json",
-	"dry-run", "follow", "lines", "unit", "since", "until", "boot", "priority", "grep", "dmesg", "print-out-paths", "freeze", "reason", "lift", "hosts",
+	"dry-run", "follow", "lines", "unit", "since", "until", "boot", "priority", "grep", "dmesg", "print-out-paths", "reason", "lift", "hosts",
 }
 
 // mapFlags are the flags and arguments of a verb that reads a node map. Each verb adds those that it has, and request.go
