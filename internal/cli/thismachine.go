@@ -56,7 +56,7 @@ func (d machinePrompt) confirm(ctx context.Context, node, doubt string) error {
 	defer p.display.pause()()
 	say(tty, "%s", doubt)
 	if d.deploys {
-		say(tty, "a local deploy has no rollback timer")
+		say(tty, "a local deploy has no guard")
 	}
 	if !askYes(ctx, tty, "Is this machine "+node+"?") {
 		if ctx.Err() != nil {

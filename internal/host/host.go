@@ -326,7 +326,7 @@ type Run struct {
 	ID string `json:"id"`
 	// Name is the run's part of the deploy: test, boot, dry-activate or back.
 	Name string `json:"name"`
-	// State is "running", "ended", or "cut" if a crash or reboot ended it. A rollback timer is "waiting"
+	// State is "running", "ended", or "cut" if a crash or reboot ended it. The guard is "waiting"
 	// for a login, and "confirmed" when it isn't needed.
 	State string `json:"state"`
 	// ExitStatus is systemd's word for how an ended run ended, such as "0" or "KILL".

@@ -68,7 +68,7 @@ var obstacleTexts = map[Obstacle]string{ // #nosec G101 -- messages
 	WaitsForSharer: "shares its secret with a service that a timer's running job requires",
 	ForbidsRestart: "forbids restarts",
 	Unanswered:     "could not be looked up in systemd",
-	CarriesLogin:   "may carry our connection, and no rollback timer could bring the old value back",
+	CarriesLogin:   "may carry our connection, and no guard could bring the old value back",
 	RunsDeploy:     "runs this deploy",
 	LacksSecret:    "has lost one of its secrets",
 }

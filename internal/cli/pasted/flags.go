@@ -314,7 +314,7 @@ func (t *translation) reconcile() {
 	switch magic := t.their("magic-rollback"); {
 	case !activates && (magic != "" || t.hasAny("confirm-timeout")):
 		t.remove("confirm-timeout")
-		t.drop("the rollback timer's flags", "this goal activates nothing")
+		t.drop("the guard's flags", "this goal activates nothing")
 	case magic == "false":
 		t.remove("confirm-timeout")
 		t.add("--confirm-timeout", "0")

@@ -375,7 +375,7 @@ func (c *Change) apply(rules []rule) (dangers, doubts []Danger) {
 		}
 		for _, f := range rule.find(c) {
 			if c.Login.Local && rule.kind == LockOut && rule.name != "root-access" { // no test login notices it
-				f.spares, f.advice = true, "A local deploy has no rollback timer, so first make sure that you have another way in."
+				f.spares, f.advice = true, "A local deploy has no guard, so first make sure that you have another way in."
 			}
 			d := c.danger(rule.name, rule.kind, f)
 			if f.unsure {

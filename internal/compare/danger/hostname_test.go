@@ -23,7 +23,7 @@ func TestALocalDeployInAnSSHSession(t *testing.T) {
 	local := func(c *Change) { c.Login.Local = true }
 	movesPort, removesAnn := replace(sshdConfig, "Port 22", "Port 2222"), replace(accountsFile, `{"name":"ann","group"`, `{"name":"bob","group"`)
 	check(t, []ruleCase{
-		{"sshd moves", "ssh-port: no rollback timer", []edit{local, movesPort}},
+		{"sshd moves", "ssh-port: no guard", []edit{local, movesPort}},
 		{"the firewall closes", "firewall", []edit{local, iptables("")}},
 		{"at the console", "", []edit{local, unknownConnection, movesPort, iptables("")}},
 		{"root may not log in, but sudo hides the user", "", []edit{asRoot, local, replace(sshdConfig, "prohibit-password", "no")}},

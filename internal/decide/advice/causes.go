@@ -398,7 +398,7 @@ var byCause = map[cause.Kind]row{
 		"Read the switch's log. If the switch keeps failing, add --reboot to start the target without one, or roll back further.",
 		[]command{log, again, rebootInstead, goBack}},
 	cause.TargetLockedOut: {"",
-		"Choose another generation with --to. If this one only has another address, port or key, add --confirm-timeout 0, which turns off the rollback timer.",
+		"Choose another generation with --to. If this one only has another address, port or key, add --confirm-timeout 0, which turns off the guard.",
 		[]command{generations}},
 	cause.TargetRescued: {"",
 		"This generation doesn't work on the host as it is now. Choose another one with --to.",

@@ -78,7 +78,7 @@ func (n *deployRS) translate(t *translation) {
 		lacksTimer = lacksTimer || (magic && !isSystem)
 	}
 	if lacksTimer {
-		t.note("magicRollback: only a NixOS system has a rollback timer on the host; other profiles are rolled back only if the SSH connection stays open")
+		t.note("magicRollback: only a NixOS system has a guard on the host; other profiles are rolled back only if the SSH connection stays open")
 	}
 }
 

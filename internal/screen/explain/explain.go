@@ -118,7 +118,7 @@ func Of(n nodemap.Node, m nodemap.Map, flags Flags, c Connection) Node {
 		Steps: []Item{}, Facts: []Item{}, Secrets: []Item{}, Modules: []Item{},
 	}
 	if c.Here {
-		e.Deploy["confirmTimeout"] = Setting{"0s", "a local deploy has no rollback timer"}
+		e.Deploy["confirmTimeout"] = Setting{"0s", "a local deploy has no guard"}
 	}
 	for _, p := range n.Profiles {
 		p.User = cmp.Or(p.User, c.User)
