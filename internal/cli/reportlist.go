@@ -111,7 +111,7 @@ func (l listed) entry(colours screen.Colours, width int) string {
 		word := screen.VerdictWord(v, isRollback)
 		switch {
 		case v == verdict.RolledBack && !isRollback:
-			word += " by the guard"
+			word += " by the host"
 		case v == verdict.WentBack && !isRollback:
 			word += " after a failure"
 		case v == verdict.Staged && !job.Goal(l.Goal).ChangesHosts():

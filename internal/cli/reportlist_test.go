@@ -16,7 +16,7 @@ func TestHistoryTellsRollbacksApart(t *testing.T) {
 		want    string
 	}{
 		{"apply", verdict.Switched, "switched"},
-		{"apply", verdict.RolledBack, "rolled back by the guard"},
+		{"apply", verdict.RolledBack, "rolled back by the host"},
 		{"apply", verdict.WentBack, "rolled back after a failure"},
 		{"rollback", verdict.Switched, "rolled back"},
 		{"rollback", verdict.Updated, "rolled back"},

@@ -164,7 +164,7 @@ func changeOf(r report.Result) string {
 		return "old secrets restored"
 	}
 	if r.Verdict == verdict.RolledBack {
-		return "by the guard"
+		return "by the host"
 	}
 	if r.Verdict == verdict.WentBack {
 		return "after a failure"

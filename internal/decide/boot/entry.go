@@ -9,8 +9,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// EntryFacts decide whether the new system gets a boot entry, and whether that will fit.
-type EntryFacts struct {
+// EntryInput decides whether the new system gets a boot entry, and whether that will fit.
+type EntryInput struct {
 	Host   Host
 	Target Target
 	// GoalBoots says that the goal is boot or switch.
@@ -60,86 +60,86 @@ type Entry struct {
 }
 
 // DecideEntry plans the new system's boot entry.
-func DecideEntry(f EntryFacts) Entry {
-	layout := f.Target.layoutOn(f.Host)
-	e := Entry{When: f.timing(), LacksLoader: f.lacksLoader(layout), target: f.Target}
+func DecideEntry(in EntryInput) Entry {
+	layout := in.Target.layoutOn(in.Host)
+	e := Entry{When: in.timing(), LacksLoader: in.lacksLoader(layout), target: in.Target}
 	if e.When != NoEntry {
-		e.Forecast = f.Target.forecastEntry(layout)
+		e.Forecast = in.Target.forecastEntry(layout)
 	}
 	// After a trial boot, the host has shown which loader starts it.
-	e.ChangesLoader = e.When == BeforeReboot && f.changesLoader(layout)
-	e.expectsFailure = e.Forecast.HasProblem() && !f.NoCheck
-	e.isRoomUnknown = !e.Forecast.IsKnown() && f.mayHaveBootPartition()
+	e.ChangesLoader = e.When == BeforeReboot && in.changesLoader(layout)
+	e.expectsFailure = e.Forecast.HasProblem() && !in.NoCheck
+	e.isRoomUnknown = !e.Forecast.IsKnown() && in.mayHaveBootPartition()
 
 	isDoubtful := e.LacksLoader || e.Forecast.HasProblem()
-	e.RereadsLayout = layout.Complete && (isDoubtful || f.outdatesLayout(layout))
+	e.RereadsLayout = layout.Complete && (isDoubtful || in.outdatesLayout(layout))
 
-	checksRoom := f.NeedsRoom && !f.NoCheck
+	checksRoom := in.NeedsRoom && !in.NoCheck
 	if checksRoom && e.Forecast.LacksRoom() {
-		e.Refusal = &verdict.Decision{Verdict: verdict.CopyFailed, Reason: message.Of(e.wontFit()), Cause: f.whyFull(layout, e.Forecast)}
+		e.Refusal = &verdict.Decision{Verdict: verdict.CopyFailed, Reason: message.Of(e.wontFit()), Cause: in.whyFull(layout, e.Forecast)}
 	}
 	return e
 }
 
-func (f EntryFacts) timing() Timing {
-	needsInstaller := f.SystemDue || f.ReinstallsLoader
+func (in EntryInput) timing() Timing {
+	needsInstaller := in.SystemDue || in.ReinstallsLoader
 	switch {
-	case f.OnTrial:
+	case in.OnTrial:
 		return AfterTrial
-	case f.GoalBoots && needsInstaller:
+	case in.GoalBoots && needsInstaller:
 		return BeforeReboot
 	}
 	return NoEntry
 }
 
-func (f EntryFacts) lacksLoader(layout bootmenu.Layout) bool {
-	_, isRead := layout.Installers[f.Target.Toplevel]
-	return layout.Complete && f.Target.HasKernel && !isRead
+func (in EntryInput) lacksLoader(layout bootmenu.Layout) bool {
+	_, isRead := layout.Installers[in.Target.Toplevel]
+	return layout.Complete && in.Target.HasKernel && !isRead
 }
 
-func (f EntryFacts) changesLoader(layout bootmenu.Layout) bool {
-	installer, isRead := layout.Installers[f.Target.Toplevel]
-	if !isRead || f.Host.IsContainer {
+func (in EntryInput) changesLoader(layout bootmenu.Layout) bool {
+	installer, isRead := layout.Installers[in.Target.Toplevel]
+	if !isRead || in.Host.IsContainer {
 		return false
 	}
 	hasAnother := func(system string) bool {
 		old, isOldRead := layout.Installers[system]
 		return isOldRead && !installer.SameLoader(old)
 	}
-	return hasAnother(f.Host.Profile) || hasAnother(f.Host.Booted.Toplevel)
+	return hasAnother(in.Host.Profile) || hasAnother(in.Host.Booted.Toplevel)
 }
 
 // mayHaveBootPartition is false for a host that has no boot loader, or keeps its files beside the store.
-func (f EntryFacts) mayHaveBootPartition() bool {
-	partitions := f.Host.Layout.Partitions
+func (in EntryInput) mayHaveBootPartition() bool {
+	partitions := in.Host.Layout.Partitions
 	sharesStore := len(partitions) > 0 && partitions[0].WithStore
-	hasLoader := len(f.Host.Layout.Installers) > 0 && !f.Host.IsContainer
+	hasLoader := len(in.Host.Layout.Installers) > 0 && !in.Host.IsContainer
 	return hasLoader && !sharesStore
 }
 
 // outdatesLayout reports whether the deploy itself may change what the forecast rests on.
-func (f EntryFacts) outdatesLayout(layout bootmenu.Layout) bool {
-	installer := layout.Installers[f.Target.Toplevel]
-	movesLoader := installer.HasLimit && !installer.SamePlace(layout.Installers[f.Host.Profile])
-	hasInitrdSecrets := layout.Systems[f.Target.Toplevel].Secrets != ""
-	return f.OnTrial || movesLoader || hasInitrdSecrets
+func (in EntryInput) outdatesLayout(layout bootmenu.Layout) bool {
+	installer := layout.Installers[in.Target.Toplevel]
+	movesLoader := installer.HasLimit && !installer.SamePlace(layout.Installers[in.Host.Profile])
+	hasInitrdSecrets := layout.Systems[in.Target.Toplevel].Secrets != ""
+	return in.OnTrial || movesLoader || hasInitrdSecrets
 }
 
 // mostUnusedKernels keeps the suggested rm command readable.
 const mostUnusedKernels = 8
 
 // whyFull finds the mildest remedy that makes room, so that our advice doesn't delete generations in vain.
-func (f EntryFacts) whyFull(layout bootmenu.Layout, forecast bootmenu.Change) cause.Cause {
+func (in EntryInput) whyFull(layout bootmenu.Layout, forecast bootmenu.Change) cause.Cause {
 	unused := forecast.UnusedKernels()
 	unused = unused[:min(len(unused), mostUnusedKernels)]
-	if !f.Target.forecastEntry(layout.Without(unused)).LacksRoom() {
+	if !in.Target.forecastEntry(layout.Without(unused)).LacksRoom() {
 		return cause.Cause{Kind: cause.UnusedKernels, Subject: strings.Join(unused, " ")}
 	}
 	mayFitWithout := func(generations []int) bool {
-		gc := layout.DeleteGenerations(f.Host.Profile, generations)
-		return !gc.IsKnown() || !f.Target.forecastEntry(gc.After).LacksRoom()
+		gc := layout.DeleteGenerations(in.Host.Profile, generations)
+		return !gc.IsKnown() || !in.Target.forecastEntry(gc.After).LacksRoom()
 	}
-	deletable, all := f.OldGenerations()
+	deletable, all := in.OldGenerations()
 	switch {
 	case mayFitWithout(deletable):
 		return cause.Cause{Kind: cause.BootFull}

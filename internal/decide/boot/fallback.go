@@ -34,27 +34,27 @@ func (f Fallback) exists() bool { return f.System != "" }
 
 // fallbacks chooses where a host goes if its trial fails. The previous system has the newest keys and data, but if it was only
 // switched to, it may share the new one's fault. The booted system is certain to start, but may be months old.
-func (f TrialFacts) fallbacks() (first, lastResort Fallback) {
-	booted := f.fallback(f.Reported.Booted)
-	base := f.fallback(f.History.BootedBase) // a specialisation has no generation of its own
-	previous := f.previousSystem(base)
+func (in TrialInput) fallbacks() (first, lastResort Fallback) {
+	booted := in.fallback(in.Reported.Booted)
+	base := in.fallback(in.History.BootedBase) // a specialisation has no generation of its own
+	previous := in.previousSystem(base)
 	if previous == base.System || previous == booted.System {
 		return booted, Fallback{}
 	}
-	return f.fallback(previous), booted
+	return in.fallback(previous), booted
 }
 
 // previousSystem is the last good system other than the new one, unless that is out of service and older than the booted one.
-func (f TrialFacts) previousSystem(booted Fallback) string {
+func (in TrialInput) previousSystem(booted Fallback) string {
 	// If this boot was itself a trial that nobody has finished, its fallback is still the better one.
-	if f.Reported.WasFallback && f.Host.Profile != f.Target.Toplevel {
-		return f.Host.Profile
+	if in.Reported.WasFallback && in.Host.Profile != in.Target.Toplevel {
+		return in.Host.Profile
 	}
-	for _, good := range f.History.Good {
-		if good.System == f.Target.Toplevel || good.Generation == 0 {
+	for _, good := range in.History.Good {
+		if good.System == in.Target.Toplevel || good.Generation == 0 {
 			continue
 		}
-		isCurrent := good.System == f.Host.Running.Base || good.System == f.Host.Profile
+		isCurrent := good.System == in.Host.Running.Base || good.System == in.Host.Profile
 		isNewerThanBooted := good.Generation > booted.Generation
 		if isCurrent || isNewerThanBooted {
 			return good.System
@@ -65,13 +65,13 @@ func (f TrialFacts) previousSystem(booted Fallback) string {
 }
 
 // fallback describes a system by the generation that the profile leads to, or else by its newest one.
-func (f TrialFacts) fallback(system string) Fallback {
-	fallback := Fallback{System: system, HasBooted: system == f.Reported.Booted}
+func (in TrialInput) fallback(system string) Fallback {
+	fallback := Fallback{System: system, HasBooted: system == in.Reported.Booted}
 	if fallback.HasBooted {
-		fallback.Since = f.Reported.BootedAt
+		fallback.Since = in.Reported.BootedAt
 	}
-	for _, g := range f.History.Generations {
-		isOtherThanProfiles := system == f.Host.Profile && g.Number != f.History.Current
+	for _, g := range in.History.Generations {
+		isOtherThanProfiles := system == in.Host.Profile && g.Number != in.History.Current
 		if g.System == system && !isOtherThanProfiles {
 			fallback.Generation = g.Number
 			fallback.Since = g.Time
@@ -82,11 +82,11 @@ func (f TrialFacts) fallback(system string) Fallback {
 
 // withinLimit takes its generation from a fallback if that is beyond the boot loader's configurationLimit, so that it gets a new one.
 // Without a forecast, the present menu decides. Only systemd-boot leaves out a default that is beyond the limit.
-func (f TrialFacts) withinLimit(fallback Fallback, asDefault bootmenu.Change) Fallback {
+func (in TrialInput) withinLimit(fallback Fallback, asDefault bootmenu.Change) Fallback {
 	isBeyond := asDefault.NewGeneration
 	if !asDefault.IsKnown() {
-		isInMenu := fallback.System == f.Host.Profile || f.Host.Layout.Lists(fallback.System)
-		isBeyond = f.Reported.BootedLoader.Kind == host.SystemdBoot && !isInMenu
+		isInMenu := fallback.System == in.Host.Profile || in.Host.Layout.Lists(fallback.System)
+		isBeyond = in.Reported.BootedLoader.Kind == host.SystemdBoot && !isInMenu
 	}
 	if isBeyond {
 		fallback.Generation = 0
@@ -95,18 +95,18 @@ func (f TrialFacts) withinLimit(fallback Fallback, asDefault bootmenu.Change) Fa
 }
 
 // lastResort returns the second fallback, or else why the host can't go on to it. The layout has the first one as its default.
-func (f TrialFacts) lastResort(first, last Fallback, layout bootmenu.Layout) (Fallback, Obstacle) {
+func (in TrialInput) lastResort(first, last Fallback, layout bootmenu.Layout) (Fallback, Obstacle) {
 	partition, isKnown := layout.Main()
 	hasKernel := layout.Lists(last.System) || layout.SameKernel(first.System, last.System)
 	needsCopy := isKnown && !hasKernel
 	missingSecret := layout.Systems[last.System].MissingSecret
 	switch {
-	case f.Reported.ProfileCantWatch && first.System == f.Host.Profile:
+	case in.Reported.ProfileCantWatch && first.System == in.Host.Profile:
 		return Fallback{}, Obstacle{Kind: FallbackCannotWatch}
 	case needsCopy && missingSecret != "":
 		return Fallback{}, Obstacle{Kind: LastResortLacksSecret, Secret: missingSecret}
-	case needsCopy && partition.Free < f.copySize(layout, last.System):
+	case needsCopy && partition.Free < in.copySize(layout, last.System):
 		return Fallback{}, Obstacle{Kind: NoRoomForLastResort}
 	}
-	return f.withinLimit(last, f.makeDefault(layout, last)), Obstacle{}
+	return in.withinLimit(last, in.makeDefault(layout, last)), Obstacle{}
 }

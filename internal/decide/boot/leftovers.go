@@ -1,7 +1,7 @@
 package boot
 
-// LeftoverFacts decide what happens to the entries and files of a trial boot that an earlier deploy has not cleaned up.
-type LeftoverFacts struct {
+// LeftoverInput decides what happens to the entries and files of a trial boot that an earlier deploy has not cleaned up.
+type LeftoverInput struct {
 	Host Host
 	// Exist says that the host has some.
 	Exist bool
@@ -27,14 +27,14 @@ const (
 )
 
 // DecideLeftovers decides what happens to the remains of an earlier trial boot.
-func DecideLeftovers(f LeftoverFacts) Leftovers {
-	bootsSameAgain := f.NextBoot != "" && f.NextBoot == f.Host.Booted.Toplevel
+func DecideLeftovers(in LeftoverInput) Leftovers {
+	bootsSameAgain := in.NextBoot != "" && in.NextBoot == in.Host.Booted.Toplevel
 	switch {
-	case !f.Exist:
+	case !in.Exist:
 		return LeaveAlone
-	case bootsSameAgain && f.NextBoot != f.Host.Profile:
+	case bootsSameAgain && in.NextBoot != in.Host.Profile:
 		return OnLastResort
-	case f.ChangesSystem && !f.IsNested:
+	case in.ChangesSystem && !in.IsNested:
 		return Remove
 	}
 	return LeaveAlone

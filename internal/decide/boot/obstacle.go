@@ -11,7 +11,7 @@ type Obstacle struct {
 	Secret string
 }
 
-// ObstacleKind names an obstacle. Each has its sentence in messages.go.
+// ObstacleKind names an obstacle. Each has its sentence in sentences.go.
 type ObstacleKind int
 
 const (

@@ -6,8 +6,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// RebootFacts decide whether a host switches to the new system, reboots into it, or does both.
-type RebootFacts struct {
+// RebootInput decides whether a host switches to the new system, reboots into it, or does both.
+type RebootInput struct {
 	Host Host
 	// ToBoot is the new system. ToRun is the same, or else its specialisation with the name Specialisation.
 	ToBoot, ToRun  string
@@ -71,17 +71,17 @@ type Reboot struct {
 }
 
 // DecideReboot decides how the host starts the new system.
-func DecideReboot(f RebootFacts) Reboot {
+func DecideReboot(in RebootInput) Reboot {
 	r := Reboot{
-		unbooted:         f.Unbooted,
-		obstacle:         f.switchObstacle(),
-		obstacleFromBase: obstacleBetween(f.Compatibility.ToBoot, f.Compatibility.ToRun, f.NoCheck),
-		specialisation:   f.Specialisation,
-		later:            f.laterMethod(),
+		unbooted:         in.Unbooted,
+		obstacle:         in.switchObstacle(),
+		obstacleFromBase: obstacleBetween(in.Compatibility.ToBoot, in.Compatibility.ToRun, in.NoCheck),
+		specialisation:   in.Specialisation,
+		later:            in.laterMethod(),
 	}
 	canSwitch := !r.obstacle.Exists()
-	r.Cause = f.cause(canSwitch)
-	r.Activates = f.activates(r.IsDue(), canSwitch)
+	r.Cause = in.cause(canSwitch)
+	r.Activates = in.activates(r.IsDue(), canSwitch)
 	return r
 }
 
@@ -102,28 +102,28 @@ func (r Reboot) Refusal() *verdict.Decision {
 	return nil
 }
 
-func (f RebootFacts) switchObstacle() SwitchObstacle {
+func (in RebootInput) switchObstacle() SwitchObstacle {
 	switch {
-	case f.Host.Running.Toplevel == f.ToRun:
+	case in.Host.Running.Toplevel == in.ToRun:
 		return SwitchObstacle{}
-	case f.Host.Running.Toplevel == "":
+	case in.Host.Running.Toplevel == "":
 		return SwitchObstacle{NoCurrentSystem: true}
-	case f.ChosenByHost != nil:
-		return obstacleBetween(f.Compatibility.Running, *f.ChosenByHost, f.NoCheck)
+	case in.ChosenByHost != nil:
+		return obstacleBetween(in.Compatibility.Running, *in.ChosenByHost, in.NoCheck)
 	}
-	return obstacleBetween(f.Compatibility.Running, f.Compatibility.ToRun, f.NoCheck)
+	return obstacleBetween(in.Compatibility.Running, in.Compatibility.ToRun, in.NoCheck)
 }
 
-func (f RebootFacts) cause(canSwitch bool) Cause {
+func (in RebootInput) cause(canSwitch bool) Cause {
 	// We never reboot the deployer, so the node map's setting would fail each deploy there. The flag gets an error later.
-	ignoresMap := f.Host.IsDeployer && !f.ModeByFlag
-	if f.Mode == nodemap.RebootNever || ignoresMap {
+	ignoresMap := in.Host.IsDeployer && !in.ModeByFlag
+	if in.Mode == nodemap.RebootNever || ignoresMap {
 		return NoReboot
 	}
-	if f.hasBootedIt(canSwitch) {
+	if in.hasBootedIt(canSwitch) {
 		// The node map alone must not turn a --force for secrets into a reboot.
-		alwaysByFlag := f.ModeByFlag && f.Mode == nodemap.RebootAlways
-		if f.Force && alwaysByFlag {
+		alwaysByFlag := in.ModeByFlag && in.Mode == nodemap.RebootAlways
+		if in.Force && alwaysByFlag {
 			return Forced
 		}
 		return NoReboot
@@ -131,9 +131,9 @@ func (f RebootFacts) cause(canSwitch bool) Cause {
 	switch {
 	case !canSwitch:
 		return CannotSwitch
-	case len(f.Unbooted) > 0:
+	case len(in.Unbooted) > 0:
 		return NewParts
-	case f.Mode == nodemap.RebootAlways:
+	case in.Mode == nodemap.RebootAlways:
 		return NotBootedYet
 	}
 	return NoReboot
@@ -141,32 +141,32 @@ func (f RebootFacts) cause(canSwitch bool) Cause {
 
 // hasBootedIt reports whether the host has booted the new system or a specialisation of it, still runs one of these, and needs no
 // further boot to run the right one.
-func (f RebootFacts) hasBootedIt(canSwitch bool) bool {
-	stayedOnIt := f.Host.Booted.isVariantOf(f.ToBoot) && f.Host.Running.isVariantOf(f.ToBoot)
-	runsWell := f.Host.Running.Toplevel == f.ToRun && !f.IsUnproven
-	switchSuffices := f.GoalActivates && canSwitch
+func (in RebootInput) hasBootedIt(canSwitch bool) bool {
+	stayedOnIt := in.Host.Booted.isVariantOf(in.ToBoot) && in.Host.Running.isVariantOf(in.ToBoot)
+	runsWell := in.Host.Running.Toplevel == in.ToRun && !in.IsUnproven
+	switchSuffices := in.GoalActivates && canSwitch
 	return stayedOnIt && (runsWell || switchSuffices)
 }
 
 // activates prefers to switch before a reboot in the mode "needed": the guard rolls back an activation that locks us out, but
 // not a boot.
-func (f RebootFacts) activates(reboots, canSwitch bool) bool {
+func (in RebootInput) activates(reboots, canSwitch bool) bool {
 	switch {
-	case !f.GoalActivates:
+	case !in.GoalActivates:
 		return false
 	case !reboots:
 		return true
-	case f.Mode == nodemap.RebootNeeded:
+	case in.Mode == nodemap.RebootNeeded:
 		return canSwitch
 	}
-	return f.ActivateFirst
+	return in.ActivateFirst
 }
 
-func (f RebootFacts) laterMethod() method {
+func (in RebootInput) laterMethod() method {
 	switch {
-	case f.Host.IsDeployer:
+	case in.Host.IsDeployer:
 		return byHand
-	case f.UnderOpenTofu:
+	case in.UnderOpenTofu:
 		return byOpenTofu
 	}
 	return byFlag

@@ -10,8 +10,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
 )
 
-// TrialFacts decide whether a reboot is a trial boot, and where the host goes if that fails.
-type TrialFacts struct {
+// TrialInput decides whether a reboot is a trial boot, and where the host goes if that fails.
+type TrialInput struct {
 	Host   Host
 	Target Target
 	// Reported is what the host says about trial boots.
@@ -54,42 +54,42 @@ type Trial struct {
 }
 
 // DecideTrial decides how a reboot is protected.
-func DecideTrial(f TrialFacts) Trial {
-	bootsAnotherSystem := f.Reboots && !f.Host.Booted.isVariantOf(f.Target.Toplevel)
-	if !bootsAnotherSystem || f.Host.IsDeployer {
+func DecideTrial(in TrialInput) Trial {
+	bootsAnotherSystem := in.Reboots && !in.Host.Booted.isVariantOf(in.Target.Toplevel)
+	if !bootsAnotherSystem || in.Host.IsDeployer {
 		return Trial{}
 	}
-	if !f.IsWanted {
-		return Trial{isTurnedOff: !f.Host.IsContainer}
+	if !in.IsWanted {
+		return Trial{isTurnedOff: !in.Host.IsContainer}
 	}
-	t := f.protect()
-	t.isRequired = f.IsRequired
+	t := in.protect()
+	t.isRequired = in.IsRequired
 	return t
 }
 
 // protect gives the reboot as much protection as the host allows.
-func (f TrialFacts) protect() Trial {
-	layout := f.Target.layoutOn(f.Host)
-	if obstacle := f.obstacle(layout); obstacle.Exists() {
+func (in TrialInput) protect() Trial {
+	layout := in.Target.layoutOn(in.Host)
+	if obstacle := in.obstacle(layout); obstacle.Exists() {
 		return Trial{Obstacle: obstacle}
 	}
-	first, last := f.fallbacks()
-	firstAsDefault, obstacle := f.forecast(layout, first)
+	first, last := in.fallbacks()
+	firstAsDefault, obstacle := in.forecast(layout, first)
 	if obstacle.Exists() {
 		return Trial{Obstacle: obstacle}
 	}
 	t := Trial{
 		On:              true,
-		Timer:           f.RebootTimeout / 2,
-		Fallback:        f.withinLimit(first, firstAsDefault),
-		NewLoader:       f.newLoader().Updates(f.Reported.BootedLoader),
-		setsEFIVariable: f.Reported.NoEFIVariables,
+		Timer:           in.RebootTimeout / 2,
+		Fallback:        in.withinLimit(first, firstAsDefault),
+		NewLoader:       in.newLoader().Updates(in.Reported.BootedLoader),
+		setsEFIVariable: in.Reported.NoEFIVariables,
 	}
 	if last.exists() {
-		t.LastResort, t.Obstacle = f.lastResort(first, last, firstAsDefault.After)
+		t.LastResort, t.Obstacle = in.lastResort(first, last, firstAsDefault.After)
 	}
 	// The host can't tell a broken system from a deployer that has died, and then nobody would unlock its disk.
-	if f.HasRebootSteps {
+	if in.HasRebootSteps {
 		t.Timer = 0
 		t.Obstacle = Obstacle{Kind: NeedsRebootSteps}
 	}
@@ -97,73 +97,73 @@ func (f TrialFacts) protect() Trial {
 }
 
 // obstacle is what rules out a trial boot, whichever its fallback is.
-func (f TrialFacts) obstacle(layout bootmenu.Layout) Obstacle {
-	answersPassphrase := f.HasRebootSteps && !f.SkipsSteps
+func (in TrialInput) obstacle(layout bootmenu.Layout) Obstacle {
+	answersPassphrase := in.HasRebootSteps && !in.SkipsSteps
 	switch {
-	case !f.HasTestLogin:
+	case !in.HasTestLogin:
 		return Obstacle{Kind: NoTestLogin}
-	case f.ReinstallsLoader:
+	case in.ReinstallsLoader:
 		return Obstacle{Kind: LoaderReinstalled}
-	case f.Host.IsContainer:
+	case in.Host.IsContainer:
 		return Obstacle{Kind: Container}
-	case f.Reported.Obstacle != host.NoObstacle:
-		return Obstacle{Kind: ReportedByHost, Reported: f.Reported.Obstacle}
-	case f.replacesLoader(layout):
+	case in.Reported.Obstacle != host.NoObstacle:
+		return Obstacle{Kind: ReportedByHost, Reported: in.Reported.Obstacle}
+	case in.replacesLoader(layout):
 		return Obstacle{Kind: LoaderReplaced}
-	case f.Reported.Passphrase && !answersPassphrase:
+	case in.Reported.Passphrase && !answersPassphrase:
 		return Obstacle{Kind: Passphrase}
-	case f.Reported.Booted == "":
+	case in.Reported.Booted == "":
 		return Obstacle{Kind: BootedUnknown}
 	}
 	return Obstacle{}
 }
 
 // newLoader is the boot loader of the new system, as the host or else the deployer has read it.
-func (f TrialFacts) newLoader() host.BootLoader {
-	return cmp.Or(f.Reported.WantedLoader, f.Target.Loader)
+func (in TrialInput) newLoader() host.BootLoader {
+	return cmp.Or(in.Reported.WantedLoader, in.Target.Loader)
 }
 
 // replacesLoader reports whether the new system is known to have another kind of boot loader, or to keep it elsewhere.
-func (f TrialFacts) replacesLoader(layout bootmenu.Layout) bool {
-	newKind := f.newLoader().Kind
-	bootedKind := f.Reported.BootedLoader.Kind
+func (in TrialInput) replacesLoader(layout bootmenu.Layout) bool {
+	newKind := in.newLoader().Kind
+	bootedKind := in.Reported.BootedLoader.Kind
 	knowsKinds := newKind != "" && bootedKind != ""
 	if knowsKinds && newKind != bootedKind {
 		return true
 	}
-	installer, isRead := layout.Installers[f.Target.Toplevel]
-	present, isPresentRead := layout.Installers[f.Host.Profile]
+	installer, isRead := layout.Installers[in.Target.Toplevel]
+	present, isPresentRead := layout.Installers[in.Host.Profile]
 	return isRead && isPresentRead && !installer.SamePlace(present)
 }
 
 // forecast goes through what a trial boot does to the boot partition: it copies the new kernel, has the new installer make the
 // fallback the default, and finally makes the new system's entry. It returns the second step, and what rules out the trial.
-func (f TrialFacts) forecast(layout bootmenu.Layout, fallback Fallback) (bootmenu.Change, Obstacle) {
-	staged := layout.Staging(f.copySize(layout, f.Target.Toplevel) + bootmenu.Margin)
-	asDefault := f.makeDefault(staged, fallback)
+func (in TrialInput) forecast(layout bootmenu.Layout, fallback Fallback) (bootmenu.Change, Obstacle) {
+	staged := layout.Staging(in.copySize(layout, in.Target.Toplevel) + bootmenu.Margin)
+	asDefault := in.makeDefault(staged, fallback)
 	partition, _ := staged.Main()
 	switch {
 	case partition.Free < 0:
 		return asDefault, Obstacle{Kind: NoRoomForKernel}
 	case asDefault.MissingSecret != "":
 		return asDefault, Obstacle{Kind: FallbackLacksSecret, Secret: asDefault.MissingSecret}
-	case asDefault.HasProblem(), f.Target.forecastEntry(asDefault.After.Staging(0)).HasProblem():
+	case asDefault.HasProblem(), in.Target.forecastEntry(asDefault.After.Staging(0)).HasProblem():
 		return asDefault, Obstacle{Kind: NoRoomForFallback}
 	}
 	return asDefault, Obstacle{}
 }
 
 // makeDefault simulates the new system's installer, as it makes a fallback the default.
-func (f TrialFacts) makeDefault(layout bootmenu.Layout, fallback Fallback) bootmenu.Change {
-	return layout.SetDefault(bootmenu.Run{InstallerOf: f.Target.Toplevel, Default: fallback.System}, fallback.Generation)
+func (in TrialInput) makeDefault(layout bootmenu.Layout, fallback Fallback) bootmenu.Change {
+	return layout.SetDefault(bootmenu.Run{InstallerOf: in.Target.Toplevel, Default: fallback.System}, fallback.Generation)
 }
 
 // copySize is the room for a copy of a system's kernel and initrd. Until it is built, they may be a quarter larger than the running ones.
-func (f TrialFacts) copySize(layout bootmenu.Layout, toplevel string) int64 {
+func (in TrialInput) copySize(layout bootmenu.Layout, toplevel string) int64 {
 	if s, isKnown := layout.Systems[toplevel]; isKnown {
 		return s.Kernel.Size + s.Initrd.Size
 	}
-	running := layout.Systems[f.Host.Running.Toplevel]
+	running := layout.Systems[in.Host.Running.Toplevel]
 	return (running.Kernel.Size + running.Initrd.Size) * 5 / 4
 }
 

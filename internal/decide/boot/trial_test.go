@@ -16,8 +16,8 @@ import (
 var today = time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC)
 
 // usualTrial reboots a host into /s3. It has booted generation 2, and its boot partition has not been read.
-func usualTrial() TrialFacts {
-	return TrialFacts{
+func usualTrial() TrialInput {
+	return TrialInput{
 		Host:     Host{Running: plain("/s2"), Booted: plain("/s2"), Profile: "/s2"},
 		Target:   Target{Toplevel: "/s3"},
 		Reported: host.Trial{Obstacle: host.NoObstacle, Booted: "/s2"},
@@ -31,20 +31,20 @@ func usualTrial() TrialFacts {
 	}
 }
 
-func booted(s System) func(*TrialFacts) {
-	return func(f *TrialFacts) {
+func booted(s System) func(*TrialInput) {
+	return func(f *TrialInput) {
 		f.Host.Booted = s
 		f.Reported.Booted = s.Toplevel
 		f.History.BootedBase = s.Base
 	}
 }
 
-func partition(limit, freeMiB int, more ...string) func(*TrialFacts) {
-	return func(f *TrialFacts) { f.Host.Layout = smallBoot(limit, freeMiB, more...) }
+func partition(limit, freeMiB int, more ...string) func(*TrialInput) {
+	return func(f *TrialInput) { f.Host.Layout = smallBoot(limit, freeMiB, more...) }
 }
 
-func loaders(from, to string) func(*TrialFacts) {
-	return func(f *TrialFacts) {
+func loaders(from, to string) func(*TrialInput) {
+	return func(f *TrialInput) {
 		f.Reported.BootedLoader = host.ParseBootLoader(from)
 		f.Target.Loader = host.ParseBootLoader(to)
 	}
@@ -52,19 +52,19 @@ func loaders(from, to string) func(*TrialFacts) {
 
 var bootedFirst = booted(plain("/s1"))
 
-func firstIsDefault(f *TrialFacts) {
+func firstIsDefault(f *TrialInput) {
 	f.Host.Profile = "/s1"
 	f.History.Current = 1
 	f.Host.Layout.Current = 1
 }
 
-func cantWatch(f *TrialFacts)   { f.Reported.ProfileCantWatch = true }
-func rebootSteps(f *TrialFacts) { f.HasRebootSteps = true }
-func container(f *TrialFacts)   { f.Host.IsContainer = true }
-func notWanted(f *TrialFacts)   { f.IsWanted = false }
+func cantWatch(f *TrialInput)   { f.Reported.ProfileCantWatch = true }
+func rebootSteps(f *TrialInput) { f.HasRebootSteps = true }
+func container(f *TrialInput)   { f.Host.IsContainer = true }
+func notWanted(f *TrialInput)   { f.IsWanted = false }
 
 // protection names the protection, and the reason if it isn't full.
-func protection(f TrialFacts) string {
+func protection(f TrialInput) string {
 	planned := DecideTrial(f).Describe(today)
 	switch {
 	case planned == nil:
@@ -87,36 +87,36 @@ const (
 
 func TestWhatRulesOutATrial(t *testing.T) {
 	const passphrase = impossible + "an encrypted disk may ask for a passphrase, and no duringReboot step answers it"
-	encrypted := func(f *TrialFacts) { f.Reported.Passphrase = true }
-	noSteps := func(f *TrialFacts) { f.SkipsSteps = true }
-	reports := func(word host.TrialObstacle) func(*TrialFacts) {
-		return func(f *TrialFacts) { f.Reported.Obstacle = word }
+	encrypted := func(f *TrialInput) { f.Reported.Passphrase = true }
+	noSteps := func(f *TrialInput) { f.SkipsSteps = true }
+	reports := func(word host.TrialObstacle) func(*TrialInput) {
+		return func(f *TrialInput) { f.Reported.Obstacle = word }
 	}
-	unread := func(system string) func(*TrialFacts) {
-		return func(f *TrialFacts) { delete(f.Host.Layout.Installers, system) }
+	unread := func(system string) func(*TrialInput) {
+		return func(f *TrialInput) { delete(f.Host.Layout.Installers, system) }
 	}
-	check(t, usualTrial, protection, map[string]row[TrialFacts]{
-		"a usual host":                        gives[TrialFacts](full),
-		"no reboot":                           gives("", func(f *TrialFacts) { f.Reboots = false }),
+	check(t, usualTrial, protection, map[string]row[TrialInput]{
+		"a usual host":                        gives[TrialInput](full),
+		"no reboot":                           gives("", func(f *TrialInput) { f.Reboots = false }),
 		"a reboot into the booted system":     gives("", booted(plain("/s3"))),
 		"the host has booted a variant of it": gives("", booted(System{"/gui", "/s3"})),
-		"the deployer":                        gives("", func(f *TrialFacts) { f.Host.IsDeployer = true }),
+		"the deployer":                        gives("", func(f *TrialInput) { f.Host.IsDeployer = true }),
 		"the setting is off":                  gives(string(report.TrialOff), notWanted),
 		"it would not help a container":       gives("", notWanted, container),
 		"a container":                         gives(impossible+"it is a container", container),
-		"no test login":                       gives(impossible+"a confirm timeout of 0 allows the new system to refuse our login", func(f *TrialFacts) { f.HasTestLogin = false }),
-		"a reinstalled loader":                gives(impossible+"its boot loader is being reinstalled", func(f *TrialFacts) { f.ReinstallsLoader = true }),
+		"no test login":                       gives(impossible+"a confirm timeout of 0 allows the new system to refuse our login", func(f *TrialInput) { f.HasTestLogin = false }),
+		"a reinstalled loader":                gives(impossible+"its boot loader is being reinstalled", func(f *TrialInput) { f.ReinstallsLoader = true }),
 		"Secure Boot":                         gives(impossible+"it only boots signed images", reports("signed")),
 		"the host says nothing":               gives(impossible+"the host did not say whether it supports one", reports("")),
-		"the booted system is unknown":        gives(impossible+"it doesn't know which system it has booted", func(f *TrialFacts) { f.Reported.Booted = "" }),
+		"the booted system is unknown":        gives(impossible+"it doesn't know which system it has booted", func(f *TrialInput) { f.Reported.Booted = "" }),
 
 		"the same loader":                 gives(full, loaders(host.GRUB, host.GRUB)),
 		"another kind of loader":          gives(replaced, loaders(host.GRUB, host.SystemdBoot)),
-		"the host's reading of it counts": gives(replaced, loaders(host.GRUB, host.GRUB), func(f *TrialFacts) { f.Reported.WantedLoader.Kind = host.SystemdBoot }),
+		"the host's reading of it counts": gives(replaced, loaders(host.GRUB, host.GRUB), func(f *TrialInput) { f.Reported.WantedLoader.Kind = host.SystemdBoot }),
 		"the system is not built yet":     gives(full, loaders(host.GRUB, "")),
 		"the booted loader is unknown":    gives(full, loaders("", host.GRUB)),
 		"the loader moves":                gives(replaced, partition(1, 99, "installer /s3 place extlinux|/boot|")),
-		"it moves after a test":           gives(replaced, partition(1, 99, "installer /s3 place extlinux|/boot|"), func(f *TrialFacts) { f.Host.Running = plain("/s3") }),
+		"it moves after a test":           gives(replaced, partition(1, 99, "installer /s3 place extlinux|/boot|"), func(f *TrialInput) { f.Host.Running = plain("/s3") }),
 		"the new installer is unread":     gives(full, partition(1, 99), unread("/s3")),
 		"the present one is unread":       gives(full, partition(1, 99), unread("/s2")),
 
@@ -137,21 +137,21 @@ func TestTrialOnASmallBootPartition(t *testing.T) {
 		noRoomForFallback = impossible + "its boot partition has no room to install the fallback beside the new system"
 		noRoomForLast     = partial + onlySecond + "its boot partition has no room for the kernel that it booted last"
 	)
-	unbuilt := func(f *TrialFacts) { delete(f.Host.Layout.Systems, "/s3") }
-	rolledBack := func(f *TrialFacts) {
+	unbuilt := func(f *TrialInput) { delete(f.Host.Layout.Systems, "/s3") }
+	rolledBack := func(f *TrialInput) {
 		bootedFirst(f)
 		firstIsDefault(f)
 		f.Host.Running = plain("/s1")
 		f.History.Good = f.History.Good[1:]
 	}
-	check(t, usualTrial, protection, map[string]row[TrialFacts]{
+	check(t, usualTrial, protection, map[string]row[TrialInput]{
 		"it fits":                      gives(full, partition(1, 12)),
 		"no room for the copy":         gives(noRoomForCopy, partition(1, 11)),
 		"an earlier trial's copy goes": gives(full, partition(1, 2, "staged 10485760")),
 		"the new initrd is larger":     gives(noRoomForCopy, partition(1, 12, "system /s3 1 /k 14000000 /i")),
 		"an unbuilt one may be larger": gives(noRoomForCopy, partition(1, 13), unbuilt),
 		"by a quarter":                 gives(full, partition(1, 14), unbuilt),
-		"the deployer has read it":     gives(full, partition(1, 12), unbuilt, func(f *TrialFacts) { f.Target.Layout = smallBoot(1, 0) }),
+		"the deployer has read it":     gives(full, partition(1, 12), unbuilt, func(f *TrialInput) { f.Target.Layout = smallBoot(1, 0) }),
 
 		"an older fallback fits":       gives(full, partition(1, 12), rolledBack),
 		"no room for the fallback":     gives(noRoomForFallback, partition(1, 12, "system /s1 1 /k 14000000 /i"), rolledBack),
@@ -170,25 +170,25 @@ func TestTrialOnASmallBootPartition(t *testing.T) {
 }
 
 func TestWhichSystemsAreTheFallbacks(t *testing.T) {
-	good := func(all ...verdict.Destination) func(*TrialFacts) {
-		return func(f *TrialFacts) { f.History.Good = all }
+	good := func(all ...verdict.Destination) func(*TrialInput) {
+		return func(f *TrialInput) { f.History.Good = all }
 	}
 	first := verdict.Destination{System: "/s1", Generation: 1}
 	second := verdict.Destination{System: "/s2", Generation: 2}
-	runs := func(s System) func(*TrialFacts) { return func(f *TrialFacts) { f.Host.Running = s } }
-	adds := func(number int, system string) func(*TrialFacts) {
-		return func(f *TrialFacts) {
+	runs := func(s System) func(*TrialInput) { return func(f *TrialInput) { f.Host.Running = s } }
+	adds := func(number int, system string) func(*TrialInput) {
+		return func(f *TrialInput) {
 			f.History.Generations = append(f.History.Generations, host.Generation{Number: number, System: system})
 		}
 	}
-	newIsDefault := func(f *TrialFacts) { f.Host.Profile = "/s3" }
-	wasFallback := func(f *TrialFacts) { f.Reported.WasFallback = true }
-	decide := func(f TrialFacts) string {
+	newIsDefault := func(f *TrialInput) { f.Host.Profile = "/s3" }
+	wasFallback := func(f *TrialInput) { f.Reported.WasFallback = true }
+	decide := func(f TrialInput) string {
 		trial := DecideTrial(f)
 		return fmt.Sprint(trial.Systems(), trial.Fallback.Generation, trial.LastResort.Generation)
 	}
-	check(t, usualTrial, decide, map[string]row[TrialFacts]{
-		"the booted system runs":                gives[TrialFacts]("[/s2] 2 0"),
+	check(t, usualTrial, decide, map[string]row[TrialInput]{
+		"the booted system runs":                gives[TrialInput]("[/s2] 2 0"),
 		"the running system has never booted":   gives("[/s2 /s1] 2 1", bootedFirst),
 		"the new system is never a fallback":    gives("[/s2 /s1] 2 1", bootedFirst, newIsDefault, good(verdict.Destination{System: "/s3", Generation: 3}, second)),
 		"nor is one without a generation":       gives("[/s2 /s1] 2 1", bootedFirst, runs(plain("/s4")), good(verdict.Destination{System: "/s4"}, second)),
@@ -211,13 +211,13 @@ func TestWhichSystemsAreTheFallbacks(t *testing.T) {
 		"both are within it":               gives("[/s2 /s1] 2 1", partition(5, 99), bootedFirst, loaders(host.SystemdBoot, "")),
 		"systemd-boot's menu has lost one": gives("[/s2 /s1] 2 0", bootedFirst, loaders(host.SystemdBoot, "")),
 		"it still lists it": gives("[/s2 /s1] 2 1", bootedFirst, loaders(host.SystemdBoot, ""), partition(1, 99, "entry systemd_boot 1 0 /s1"),
-			func(f *TrialFacts) { f.Host.Layout.Installers = nil }),
+			func(f *TrialInput) { f.Host.Layout.Installers = nil }),
 	})
 }
 
 func TestWhatAnUnprotectedRebootLeadsTo(t *testing.T) {
 	const wontRecover = "the host won't recover from a failed boot by itself: "
-	decide := func(f TrialFacts) string {
+	decide := func(f TrialInput) string {
 		trial := DecideTrial(f)
 		end := trial.Refusal()
 		if end == nil {
@@ -228,22 +228,22 @@ func TestWhatAnUnprotectedRebootLeadsTo(t *testing.T) {
 		}
 		return end.Reason.Whole()
 	}
-	check(t, usualTrial, decide, map[string]row[TrialFacts]{
-		"full protection":         gives[TrialFacts](""),
+	check(t, usualTrial, decide, map[string]row[TrialInput]{
+		"full protection":         gives[TrialInput](""),
 		"no trial":                gives("a trial boot is required, but "+wontRecover+"it is a container", container),
 		"no timer":                gives("a trial boot is required, but "+wontRecover+needsSteps, rebootSteps),
 		"no last resort":          gives("the host may not recover from a failed boot: "+onlySecond+"its systemd can't watch that boot", bootedFirst, cantWatch),
-		"a trial is not required": gives(wontRecover+"it is a container", container, func(f *TrialFacts) { f.IsRequired = false }),
+		"a trial is not required": gives(wontRecover+"it is a container", container, func(f *TrialInput) { f.IsRequired = false }),
 	})
 }
 
 func TestHowLongATrialTakes(t *testing.T) {
-	decide := func(f TrialFacts) string {
+	decide := func(f TrialInput) string {
 		trial := DecideTrial(f)
 		return fmt.Sprint("timer ", trial.Timer, ", wait ", trial.WaitLimit(f.RebootTimeout))
 	}
-	check(t, usualTrial, decide, map[string]row[TrialFacts]{
-		"one fallback":  gives[TrialFacts]("timer 5m0s, wait 20m0s"),
+	check(t, usualTrial, decide, map[string]row[TrialInput]{
+		"one fallback":  gives[TrialInput]("timer 5m0s, wait 20m0s"),
 		"two fallbacks": gives("timer 5m0s, wait 30m0s", bootedFirst),
 		"no timer":      gives("timer 0s, wait 10m0s", rebootSteps),
 		"no trial":      gives("timer 0s, wait 10m0s", notWanted),
@@ -273,16 +273,16 @@ func TestWhatThePlanSaysAboutATrial(t *testing.T) {
 		t.Error(diff)
 	}
 
-	noGenerations := func(f *TrialFacts) { f.History.Generations = nil }
-	bootedAgo := func(d time.Duration) func(*TrialFacts) {
-		return func(f *TrialFacts) { f.Reported.BootedAt = today.Add(-d) }
+	noGenerations := func(f *TrialInput) { f.History.Generations = nil }
+	bootedAgo := func(d time.Duration) func(*TrialInput) {
+		return func(f *TrialInput) { f.Reported.BootedAt = today.Add(-d) }
 	}
-	decide := func(f TrialFacts) string {
+	decide := func(f TrialInput) string {
 		trial := DecideTrial(f)
 		planned := trial.Describe(today)
 		return fmt.Sprint(trial.Fallback.Name(), ", ", planned.AgeSeconds, " s ", words(map[string]bool{"and another": planned.LastResort != nil}))
 	}
-	check(t, usualTrial, decide, map[string]row[TrialFacts]{
+	check(t, usualTrial, decide, map[string]row[TrialInput]{
 		"its boot dates a system without a generation": gives("the system that it booted last, 60 s ", noGenerations, bootedAgo(time.Minute)),
 		"that time is unknown":                         gives("the system that it booted last, 0 s ", noGenerations),
 		"the host's clock is ahead":                    gives("the system that it booted last, 0 s ", noGenerations, bootedAgo(-time.Minute)),

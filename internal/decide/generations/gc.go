@@ -30,8 +30,8 @@ type Host struct {
 	Layout       bootmenu.Layout
 }
 
-// GCFacts decide what the verb gc does on a host.
-type GCFacts struct {
+// GCInput decides what the verb gc does on a host.
+type GCInput struct {
 	Host     Host
 	Settings Settings
 	// Lock is that of another deploy that is still alive; nil if there is none.
@@ -66,20 +66,20 @@ type Collection struct {
 }
 
 // DecideGC decides what the verb gc does on a host.
-func DecideGC(f GCFacts) Collection {
-	h := f.Host
+func DecideGC(in GCInput) Collection {
+	h := in.Host
 	switch {
-	case f.Lock != nil:
-		return Collection{End: lockedBy(f.Lock)}
-	case f.SwitchUnderWay:
+	case in.Lock != nil:
+		return Collection{End: lockedBy(in.Lock)}
+	case in.SwitchUnderWay:
 		return Collection{End: lockedBySwitch()}
-	case f.NoSystem:
+	case in.NoSystem:
 		return Collection{host: h}
 	}
-	keep := f.Settings.retentionOfGC()
-	c := Collection{Generations: f.Surplus(keep), Default: h.defaultSystem(), Stale: h.staleEntries(), host: h}
+	keep := in.Settings.retentionOfGC()
+	c := Collection{Generations: in.Surplus(keep), Default: h.defaultSystem(), Stale: h.staleEntries(), host: h}
 	if keep.Newest == 0 {
-		c.Spare = f.Surplus(verdict.Retention{Newest: 1})
+		c.Spare = in.Surplus(verdict.Retention{Newest: 1})
 	} else {
 		c.alsoKept = h.alsoKept(keep, c.Generations)
 		c.keepsAll = len(c.Generations) == 0

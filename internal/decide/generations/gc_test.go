@@ -11,11 +11,11 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-type change func(*GCFacts)
+type change func(*GCInput)
 
 // gc decides for a host that runs and boots the last of six generations.
 func gc(changes ...change) Collection {
-	f := GCFacts{Host: Host{Generations: sixGenerations()}, Settings: Settings{Now: today}}
+	f := GCInput{Host: Host{Generations: sixGenerations()}, Settings: Settings{Now: today}}
 	isOn(6)(&f)
 	for _, change := range changes {
 		change(&f)
@@ -31,7 +31,7 @@ func gc(changes ...change) Collection {
 }
 
 func isOn(number int) change {
-	return func(f *GCFacts) {
+	return func(f *GCInput) {
 		f.Host.Current = number
 		f.Host.Profile = system(number)
 		f.Host.Bases.Running = system(number)
@@ -41,7 +41,7 @@ func isOn(number int) change {
 }
 
 func boots(toplevel string) change {
-	return func(f *GCFacts) {
+	return func(f *GCInput) {
 		f.Host.BootEntry = toplevel
 		f.Host.NextBoot = toplevel
 		f.Host.Bases.BootEntry = toplevel
@@ -49,7 +49,7 @@ func boots(toplevel string) change {
 }
 
 func keep(newest int) change {
-	return func(f *GCFacts) {
+	return func(f *GCInput) {
 		f.Settings.Newest = newest
 		f.Settings.HasNewest = true
 	}
@@ -62,7 +62,7 @@ func partition(freeMiB int, more ...string) change {
 		lines = append(lines, fmt.Sprintf("generation system-%d-link /s%d", n, n), fmt.Sprintf("system /s%d 1 /nix/store/kernel 10485760 /nix/store/6", n))
 	}
 	lines = append(lines, "current system-6-link", fmt.Sprintf("partition /boot 1024 %d own", freeMiB<<10), "file 10485760 EFI/nixos/6.efi")
-	return func(f *GCFacts) {
+	return func(f *GCInput) {
 		for _, line := range slices.Concat(lines, more, []string{"complete"}) {
 			f.Host.Layout.Read(line)
 		}
@@ -85,9 +85,9 @@ func TestWhatGCDeletes(t *testing.T) {
 		oneBoot   = "an entry is set for the next boot only, and a new boot menu would make it the default; reboot or cancel that first"
 		another   = "a new boot menu would have another default entry; run apply or rollback first"
 	)
-	days := func(f *GCFacts) { f.Settings.Days = 35 }
-	daysFlag := func(f *GCFacts) { f.Settings.DaysByFlag = true }
-	once := func(f *GCFacts) { f.Host.BootsOnce = true }
+	days := func(f *GCInput) { f.Settings.Days = 35 }
+	daysFlag := func(f *GCInput) { f.Settings.DaysByFlag = true }
+	once := func(f *GCInput) { f.Host.BootsOnce = true }
 	stale := partition(99, "entry systemd_boot 9 0 /gone")
 	lock := &host.Hold{Run: "r"}
 	for name, tt := range map[string]struct {
@@ -100,36 +100,36 @@ func TestWhatGCDeletes(t *testing.T) {
 		"days alone":                   {[]change{days}, "delete [1] stale 0 spare []"},
 		"0 keeps all":                  {[]change{keep(0), days}, onlySpare},
 		"--keep-days over the map's 0": {[]change{keep(0), days, daysFlag}, "delete [1] stale 0 spare []"},
-		"it keeps the map's number":    {[]change{keep(4), daysFlag, func(f *GCFacts) { f.Settings.Days = 1 }}, "delete [1 2] stale 0 spare []"},
-		"both flags, and 0 keeps all":  {[]change{keep(0), days, daysFlag, func(f *GCFacts) { f.Settings.NewestByFlag = true }}, onlySpare},
+		"it keeps the map's number":    {[]change{keep(4), daysFlag, func(f *GCInput) { f.Settings.Days = 1 }}, "delete [1 2] stale 0 spare []"},
+		"both flags, and 0 keeps all":  {[]change{keep(0), days, daysFlag, func(f *GCInput) { f.Settings.NewestByFlag = true }}, onlySpare},
 		"after a rollback":             {[]change{keep(2), isOn(3)}, "delete [1 4] stale 0 spare [] also keeps generation 2 (for a rollback), generation 3 (running)"},
 
-		"an old boot": {[]change{keep(2), func(f *GCFacts) { f.Host.Bases.Booted = system(1) }},
+		"an old boot": {[]change{keep(2), func(f *GCInput) { f.Host.Bases.Booted = system(1) }},
 			"delete [2 3 4] stale 0 spare [] also keeps generation 1 (the host booted from it)"},
 		"an old default entry": {[]change{keep(2), boots(system(3))}, "delete [1 2 4] stale 0 spare [] also keeps generation 3 (the default)"},
-		"an old profile": {[]change{keep(5), func(f *GCFacts) { f.Host.Current, f.Host.Profile = 1, system(1) }},
+		"an old profile": {[]change{keep(5), func(f *GCInput) { f.Host.Current, f.Host.Profile = 1, system(1) }},
 			"delete [] stale 0 spare [] also keeps generation 1 (the default)"},
 
-		"another deploy": {[]change{keep(1), func(f *GCFacts) { f.Lock = lock }}, "locked: " + lock.String() + " is under way"},
-		"a switch":       {[]change{keep(1), func(f *GCFacts) { f.SwitchUnderWay = true }}, "locked: " + verdict.Difference{Kind: verdict.SwitchUnderWay}.String()},
-		"only profiles":  {[]change{keep(1), func(f *GCFacts) { f.NoSystem = true }}, "delete [] stale 0 spare []"},
+		"another deploy": {[]change{keep(1), func(f *GCInput) { f.Lock = lock }}, "locked: " + lock.String() + " is under way"},
+		"a switch":       {[]change{keep(1), func(f *GCInput) { f.SwitchUnderWay = true }}, "locked: " + verdict.Difference{Kind: verdict.SwitchUnderWay}.String()},
+		"only profiles":  {[]change{keep(1), func(f *GCInput) { f.NoSystem = true }}, "delete [] stale 0 spare []"},
 
-		"a trial boot": {[]change{keep(1), func(f *GCFacts) { f.Host.HasUnfinishedTrial = true }}, blocked + "a trial boot has not been finished; run apply to finish it"},
+		"a trial boot": {[]change{keep(1), func(f *GCInput) { f.Host.HasUnfinishedTrial = true }}, blocked + "a trial boot has not been finished; run apply to finish it"},
 		"an unreadable loader": {[]change{keep(1), boots("")},
 			blocked + "the host's default boot entry can't be read, and a new menu might change it; apply --keep-generations can delete them"},
-		"a container has none":             {[]change{keep(3), boots(""), func(f *GCFacts) { f.Host.IsContainer = true }}, "delete [1 2 3] stale 0 spare []"},
+		"a container has none":             {[]change{keep(3), boots(""), func(f *GCInput) { f.Host.IsContainer = true }}, "delete [1 2 3] stale 0 spare []"},
 		"an entry for one boot":            {[]change{keep(1), once}, blocked + oneBoot},
 		"nothing is to be done":            {[]change{once}, onlySpare},
 		"a specialisation boots":           {[]change{keep(1), boots("/gui")}, blocked + another},
-		"the default is used up":           {[]change{keep(1), func(f *GCFacts) { f.Host.SkipsDefault = true }}, blocked + another},
+		"the default is used up":           {[]change{keep(1), func(f *GCInput) { f.Host.SkipsDefault = true }}, blocked + another},
 		"the installer will fail":          {[]change{keep(1), partition(99, "secrets /s6 /a", "missing /s6 /key")}, blocked + "the boot loader's installer needs the initrd secret /key, which is missing"},
 		"but the default's installer runs": {[]change{keep(3), boots(system(5)), partition(99, "secrets /s6 /a", "missing /s6 /key")}, "delete [1 2 3] stale 0 spare []"},
 
 		"nix-collect-garbage has left an entry": {[]change{stale}, "delete [] stale 1 spare [1 2 3 4]"},
-		"the profile names the loader":          {[]change{stale, func(f *GCFacts) { f.Host.NextBoot = "" }}, "delete [] stale 1 spare [1 2 3 4]"},
+		"the profile names the loader":          {[]change{stale, func(f *GCInput) { f.Host.NextBoot = "" }}, "delete [] stale 1 spare [1 2 3 4]"},
 		"another loader boots":                  {[]change{stale, boots(system(5))}, onlySpare},
 		"removing it could change the default":  {[]change{stale, once}, onlySpare + " the boot menu keeps the entries of deleted generations, because " + oneBoot},
-		"the profile is no generation": {[]change{stale, func(f *GCFacts) { f.Host.Current = 0 }},
+		"the profile is no generation": {[]change{stale, func(f *GCInput) { f.Host.Current = 0 }},
 			"delete [] stale 0 spare [] the boot menu keeps the entries of deleted generations, because the system profile leads to no generation; run apply first"},
 	} {
 		c := gc(tt.changes...)
@@ -168,7 +168,7 @@ func TestWhetherBootStaysFull(t *testing.T) {
 	oldInitrd := func(freeMiB int) change {
 		return partition(freeMiB, "system /s1 1 /nix/store/kernel 10485760 /nix/store/1", "file 10485760 EFI/nixos/1.efi")
 	}
-	unknownInstaller := func(f *GCFacts) { f.Host.Layout.Installers[system(6)] = bootmenu.Installer{} }
+	unknownInstaller := func(f *GCInput) { f.Host.Layout.Installers[system(6)] = bootmenu.Installer{} }
 	for name, tt := range map[string]struct {
 		changes  []change
 		measured *int64
@@ -184,7 +184,7 @@ func TestWhetherBootStaysFull(t *testing.T) {
 		"a measurement needs none":       {[]change{partition(99), unknownInstaller}, new(int64(0)), otherFiles},
 		"gc is blocked":                  {[]change{partition(1), keep(1), boots("")}, new(int64(0)), otherFiles},
 		"the partition can't be read":    {nil, new(int64(0)), ""},
-		"/boot is on the store's volume": {[]change{partition(1), func(f *GCFacts) { f.Host.Layout.Partitions[0].WithStore = true }}, nil, ""},
+		"/boot is on the store's volume": {[]change{partition(1), func(f *GCInput) { f.Host.Layout.Partitions[0].WithStore = true }}, nil, ""},
 	} {
 		if got := gc(tt.changes...).Shortage(tt.measured).Note(); got != tt.want {
 			t.Errorf("%s: got %q", name, got)

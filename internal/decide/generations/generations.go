@@ -10,7 +10,7 @@
 //     deleted. Both need a new boot menu, so gc does neither if that might change what the host boots ([MenuObstacle]).
 //
 // A new reason to keep a generation whoever asks goes in [verdict.Surplus]. A new condition for a deploy goes in [Decide], and one
-// for gc in [Host.menuObstacle], with its sentence in messages.go. Add what it needs to the facts, which decide/job fills in, and a
+// for gc in [Host.menuObstacle], with its sentence in sentences.go. Add what it needs to the facts, which decide/job fills in, and a
 // row to the table test of that file.
 package generations
 
@@ -41,8 +41,8 @@ func (s Settings) retention() verdict.Retention {
 	return keep
 }
 
-// Facts decide which generations a deploy deletes.
-type Facts struct {
+// Input decides which generations a deploy deletes.
+type Input struct {
 	Settings Settings
 	// MayDelete says that this kind of job deletes generations at all.
 	MayDelete bool
@@ -69,25 +69,25 @@ type Cleanup struct {
 }
 
 // Decide decides which generations a deploy deletes.
-func Decide(f Facts) Cleanup {
-	if !f.MayDelete || !f.GoalBoots {
+func Decide(in Input) Cleanup {
+	if !in.MayDelete || !in.GoalBoots {
 		return Cleanup{}
 	}
-	hasDaysAlone := f.Settings.Days > 0 && !f.Settings.HasNewest
-	c := Cleanup{IsEnabled: f.Settings.Newest > 0, ignoresDays: hasDaysAlone && f.SystemDue}
-	mayTouchHost := !f.IsUpToDate || f.Settings.NewestByFlag
-	if c.IsEnabled && f.StartsSystem && mayTouchHost {
-		c.surplus = f.surplus
+	hasDaysAlone := in.Settings.Days > 0 && !in.Settings.HasNewest
+	c := Cleanup{IsEnabled: in.Settings.Newest > 0, ignoresDays: hasDaysAlone && in.SystemDue}
+	mayTouchHost := !in.IsUpToDate || in.Settings.NewestByFlag
+	if c.IsEnabled && in.StartsSystem && mayTouchHost {
+		c.surplus = in.surplus
 	}
 	return c
 }
 
-func (f Facts) surplus(final int) []int {
-	surplus := f.Surplus(f.Settings.retention(), final)
-	if !f.HasPlan {
+func (in Input) surplus(final int) []int {
+	surplus := in.Surplus(in.Settings.retention(), final)
+	if !in.HasPlan {
 		return surplus
 	}
-	return slices.DeleteFunc(surplus, func(number int) bool { return !slices.Contains(f.Planned, number) })
+	return slices.DeleteFunc(surplus, func(number int) bool { return !slices.Contains(in.Planned, number) })
 }
 
 // Surplus are the generations to delete if the deploy ends well in the generation with this number.

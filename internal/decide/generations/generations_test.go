@@ -28,13 +28,13 @@ func TestWhichGenerationsADeployDeletes(t *testing.T) {
 	h.Generation = 6
 	h.Running = system(6)
 	h.Profile = system(6)
-	type changes = []func(*Facts)
-	onlyDays := func(f *Facts) { f.Settings = Settings{Days: 7, Now: today} }
-	rollback := func(f *Facts) { f.MayDelete = false }
-	test := func(f *Facts) { f.GoalBoots = false }
-	upToDate := func(f *Facts) { f.IsUpToDate = true }
-	onlyProfiles := func(f *Facts) { f.SystemDue = false }
-	hasPlan := func(f *Facts) { f.HasPlan = true }
+	type changes = []func(*Input)
+	onlyDays := func(f *Input) { f.Settings = Settings{Days: 7, Now: today} }
+	rollback := func(f *Input) { f.MayDelete = false }
+	test := func(f *Input) { f.GoalBoots = false }
+	upToDate := func(f *Input) { f.IsUpToDate = true }
+	onlyProfiles := func(f *Input) { f.SystemDue = false }
+	hasPlan := func(f *Input) { f.HasPlan = true }
 	for name, tt := range map[string]struct {
 		changes changes
 		enabled bool
@@ -42,17 +42,17 @@ func TestWhichGenerationsADeployDeletes(t *testing.T) {
 		note    string
 	}{
 		"a new system":               {nil, true, "[1 2 3 4 5]", ""},
-		"the last 25 days stay":      {changes{func(f *Facts) { f.Settings.Days = 25 }}, true, "[1 2]", ""},
-		"the host's clock is ahead":  {changes{func(f *Facts) { f.Settings.Now = today.AddDate(-1, 0, 0) }}, true, "[1 2 3 4 5]", ""},
-		"0 keeps all":                {changes{func(f *Facts) { f.Settings = Settings{HasNewest: true, Days: 7} }}, false, "[]", ""},
-		"no setting":                 {changes{func(f *Facts) { f.Settings = Settings{} }}, false, "[]", ""},
+		"the last 25 days stay":      {changes{func(f *Input) { f.Settings.Days = 25 }}, true, "[1 2]", ""},
+		"the host's clock is ahead":  {changes{func(f *Input) { f.Settings.Now = today.AddDate(-1, 0, 0) }}, true, "[1 2 3 4 5]", ""},
+		"0 keeps all":                {changes{func(f *Input) { f.Settings = Settings{HasNewest: true, Days: 7} }}, false, "[]", ""},
+		"no setting":                 {changes{func(f *Input) { f.Settings = Settings{} }}, false, "[]", ""},
 		"a rollback":                 {changes{rollback}, false, "[]", ""},
 		"no boot entry is made":      {changes{test}, false, "[]", ""},
-		"the new system has not run": {changes{func(f *Facts) { f.StartsSystem = false }}, true, "[]", ""},
+		"the new system has not run": {changes{func(f *Input) { f.StartsSystem = false }}, true, "[]", ""},
 		"only a profile changes":     {changes{onlyProfiles}, true, "[1 2 3 4 5]", ""},
 		"the host is up to date":     {changes{upToDate}, true, "[]", ""},
-		"the flag acts there too":    {changes{upToDate, func(f *Facts) { f.Settings.NewestByFlag = true }}, true, "[1 2 3 4 5]", ""},
-		"a saved plan names fewer":   {changes{hasPlan, func(f *Facts) { f.Planned = []int{2, 6} }}, true, "[2]", ""},
+		"the flag acts there too":    {changes{upToDate, func(f *Input) { f.Settings.NewestByFlag = true }}, true, "[1 2 3 4 5]", ""},
+		"a saved plan names fewer":   {changes{hasPlan, func(f *Input) { f.Planned = []int{2, 6} }}, true, "[2]", ""},
 		"it names none":              {changes{hasPlan}, true, "[]", ""},
 
 		"keepDays alone":           {changes{onlyDays}, false, "[]", daysAlone},
@@ -60,7 +60,7 @@ func TestWhichGenerationsADeployDeletes(t *testing.T) {
 		"without a boot entry":     {changes{onlyDays, test}, false, "[]", ""},
 		"with an unchanged system": {changes{onlyDays, onlyProfiles}, false, "[]", ""},
 	} {
-		f := Facts{
+		f := Input{
 			Settings:  Settings{Newest: 1, HasNewest: true, Now: today},
 			MayDelete: true, GoalBoots: true, StartsSystem: true, SystemDue: true,
 			Surplus: func(keep verdict.Retention, final int) []int { return verdict.Surplus(keep, h, system(7), final) },

@@ -7,7 +7,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// This file gathers the facts for package boot, which has the rules.
+// This file gathers the input of package boot, which has the rules.
 
 // MayTrial reports whether a reboot would be a trial boot, so that the probe has to ask what that needs.
 func (j *Job) MayTrial() bool {
@@ -17,7 +17,7 @@ func (j *Job) MayTrial() bool {
 // decideReboot needs the variant.
 func (p *Plan) decideReboot() boot.Reboot {
 	h := p.Host
-	f := boot.RebootFacts{
+	in := boot.RebootInput{
 		Host:           bootHost(h, p.OnDeployer()),
 		ToBoot:         p.ToBoot(),
 		ToRun:          p.ToRun(),
@@ -32,13 +32,13 @@ func (p *Plan) decideReboot() boot.Reboot {
 		NoCheck:        p.NoCheck,
 		UnderOpenTofu:  p.UnderOpenTofu,
 	}
-	f.Compatibility.Running = boot.Compatibility{Interface: h.Interface, Inhibitors: h.Inhibitors}
-	f.Compatibility.ToBoot = compatibility(p.System)
-	f.Compatibility.ToRun = compatibility(p.toActivate())
+	in.Compatibility.Running = boot.Compatibility{Interface: h.Interface, Inhibitors: h.Inhibitors}
+	in.Compatibility.ToBoot = compatibility(p.System)
+	in.Compatibility.ToRun = compatibility(p.toActivate())
 	if !p.Policy.BringsSystem {
-		f.ChosenByHost = &boot.Compatibility{Interface: h.ChosenInterface, Inhibitors: h.ChosenInhibitors}
+		in.ChosenByHost = &boot.Compatibility{Interface: h.ChosenInterface, Inhibitors: h.ChosenInhibitors}
 	}
-	return boot.DecideReboot(f)
+	return boot.DecideReboot(in)
 }
 
 // decideTrial needs the reboot.
@@ -48,7 +48,7 @@ func (p *Plan) decideTrial() boot.Trial {
 	if p.Reboot.IsDue() { // replaying the history is costly, and a plan is made again after each reading
 		good = verdict.SystemHistory(h).Good
 	}
-	return boot.DecideTrial(boot.TrialFacts{
+	return boot.DecideTrial(boot.TrialInput{
 		Host:     bootHost(h, p.OnDeployer()),
 		Target:   bootTarget(p.ToBoot(), p.Destination.Generation, p.System),
 		Reported: h.Trial,
@@ -70,7 +70,7 @@ func (p *Plan) decideTrial() boot.Trial {
 }
 
 func (p *Plan) decideLeftovers() boot.Leftovers {
-	return boot.DecideLeftovers(boot.LeftoverFacts{
+	return boot.DecideLeftovers(boot.LeftoverInput{
 		Host:          bootHost(p.Host, p.OnDeployer()),
 		Exist:         p.Host.Trial.Left,
 		NextBoot:      p.Host.BootEntry,
@@ -81,7 +81,7 @@ func (p *Plan) decideLeftovers() boot.Leftovers {
 
 // decideEntry needs the trial, and whether the system is due.
 func (p *Plan) decideEntry() boot.Entry {
-	return boot.DecideEntry(boot.EntryFacts{
+	return boot.DecideEntry(boot.EntryInput{
 		Host:             bootHost(p.Host, p.OnDeployer()),
 		Target:           bootTarget(p.ToBoot(), p.Destination.Generation, p.System),
 		GoalBoots:        p.Goal.Boots(),

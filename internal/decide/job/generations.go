@@ -9,13 +9,13 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// This file gathers the facts for package generations, which has the rules.
+// This file gathers the input of package generations, which has the rules.
 
 // decideCleanup needs to know whether the host and its system are up to date.
 func (p *Plan) decideCleanup() generations.Cleanup {
 	h := p.Host
 	newSystem := p.ToBoot()
-	return generations.Decide(generations.Facts{
+	return generations.Decide(generations.Input{
 		Settings:     retentionSettings(p.Settings, p.Deploy, p.At),
 		MayDelete:    p.Policy.DeletesGenerations,
 		GoalBoots:    p.Goal.Boots(),
@@ -31,7 +31,7 @@ func (p *Plan) decideCleanup() generations.Cleanup {
 // Collection decides what the verb gc does on the host of a visit.
 func (p *Plan) Collection() generations.Collection {
 	h := p.Host
-	f := generations.GCFacts{
+	in := generations.GCInput{
 		Host: generations.Host{
 			Generations:        h.Generations,
 			Current:            h.Generation,
@@ -49,13 +49,13 @@ func (p *Plan) Collection() generations.Collection {
 		NoSystem:       p.Node.NoSystem,
 		Surplus:        func(keep verdict.Retention) []int { return surplusNow(keep, h) },
 	}
-	f.Host.Bases.Running = h.BaseOf(h.Running)
-	f.Host.Bases.Booted = h.BaseOf(h.Booted)
-	f.Host.Bases.BootEntry = h.BaseOf(h.BootEntry)
+	in.Host.Bases.Running = h.BaseOf(h.Running)
+	in.Host.Bases.Booted = h.BaseOf(h.Booted)
+	in.Host.Bases.BootEntry = h.BaseOf(h.BootEntry)
 	if !p.Orphaned {
-		f.Lock = h.Hold
+		in.Lock = h.Hold
 	}
-	return generations.DecideGC(f)
+	return generations.DecideGC(in)
 }
 
 func retentionSettings(settings, flags nodemap.Deploy, now time.Time) generations.Settings {

@@ -15,9 +15,9 @@ import (
 const SecretsLineage = "secrets"
 
 // secretsInputs gathers what the rules for secrets need. The plan must have decided on the system, the reboot and the work.
-func (p *Plan) secretsInputs() secrets.Inputs {
+func (p *Plan) secretsInputs() secrets.Input {
 	h := p.Host
-	in := secrets.Inputs{
+	in := secrets.Input{
 		Job: secrets.Job{
 			Places:             p.PlacesSecrets(),
 			Replaces:           p.Policy.ReplacesSecrets,

@@ -8,7 +8,7 @@
 //   - overlap.go recognises a rollback that runs at the same time, whose target ours then shares.
 //   - survey.go finds the last change among all hosts, for a rollback that names none.
 //   - refusals.go has the reasons to leave a host alone, in the order in which a job asks for them.
-//   - notes.go explains a target, and announce.go the survey.
+//   - sentences.go explains a target, and announce.go the survey.
 package rollback
 
 import (

@@ -14,7 +14,7 @@ import (
 const keptCiphertexts = 16
 
 // ourCiphertext returns what the host remembers about our file for a secret. The digest is empty if it has no encrypted file.
-func (in *Inputs) ourCiphertext(name string) (c host.Ciphertext, isKnown bool) {
+func (in *Input) ourCiphertext(name string) (c host.Ciphertext, isKnown bool) {
 	digest := in.Source.Digests[in.Node.Secrets[name].Age]
 	for _, c := range in.Host.Ciphertexts {
 		if c.Secret == name && c.Digest == digest {
@@ -25,7 +25,7 @@ func (in *Inputs) ourCiphertext(name string) (c host.Ciphertext, isKnown bool) {
 }
 
 // isRevoked reports whether somebody else has replaced a value, and we may not know of that.
-func (in *Inputs) isRevoked(c host.Ciphertext) bool {
+func (in *Input) isRevoked(c host.Ciphertext) bool {
 	we, revision := in.Source.Deployer, in.Source.Revision
 	isSamePerson := c.ReplacedBy.User == we.User && c.ReplacedBy.Author == we.Author
 	isSameBranch := c.Branch != "" && c.Branch == in.Source.Branch
@@ -40,7 +40,7 @@ func (in *Inputs) isRevoked(c host.Ciphertext) bool {
 }
 
 // ourValues returns our ciphertexts of the secrets in this state, as far as they count.
-func (in *Inputs) ourValues(state host.SecretState, counts func(host.Ciphertext) bool) (all []host.Ciphertext) {
+func (in *Input) ourValues(state host.SecretState, counts func(host.Ciphertext) bool) (all []host.Ciphertext) {
 	for _, name := range in.secretsIn(state) {
 		if c, _ := in.ourCiphertext(name); counts(c) {
 			all = append(all, c)
@@ -50,7 +50,7 @@ func (in *Inputs) ourValues(state host.SecretState, counts func(host.Ciphertext)
 }
 
 // revokedValues are those that the deploy would put in the place of newer ones, or else bring back after their removal.
-func (in *Inputs) revokedValues() []host.Ciphertext {
+func (in *Input) revokedValues() []host.Ciphertext {
 	if revoked := in.ourValues(host.SecretChanged, in.isRevoked); len(revoked) > 0 {
 		return revoked
 	}
@@ -59,7 +59,7 @@ func (in *Inputs) revokedValues() []host.Ciphertext {
 }
 
 // nextCiphertexts are those that the host is to remember if the deploy succeeds.
-func (in *Inputs) nextCiphertexts() (all []host.Ciphertext) {
+func (in *Input) nextCiphertexts() (all []host.Ciphertext) {
 	bySecret := map[string][]host.Ciphertext{}
 	for _, c := range in.Host.Ciphertexts {
 		bySecret[c.Secret] = append(bySecret[c.Secret], c)
@@ -93,7 +93,7 @@ func (in *Inputs) nextCiphertexts() (all []host.Ciphertext) {
 
 // withInPlace updates the ciphertexts of a secret for a host that has our value. Unless that is new, the other files in place
 // have the same value, encrypted again.
-func (in *Inputs) withInPlace(known []host.Ciphertext, ours host.Ciphertext, isNew bool) (all []host.Ciphertext) {
+func (in *Input) withInPlace(known []host.Ciphertext, ours host.Ciphertext, isNew bool) (all []host.Ciphertext) {
 	source := in.Source
 	isOnMain := source.Branch == host.MainBranch && source.Revision.CleanCommit() != ""
 	isRevert := ours.IsReplaced() || (isNew && slices.Contains(known, ours))

@@ -14,7 +14,7 @@ import (
 )
 
 // ownPipeline is a shallow clone on a branch. The host's secrets come from an older commit of that branch.
-func ownPipeline(in *Inputs) {
+func ownPipeline(in *Input) {
 	in.Source.Ancestry = verdict.Untold
 	in.Host.Origin.Deployer = ourRunner
 }
@@ -64,8 +64,8 @@ func TestADeployThatBringsBackAValue(t *testing.T) {
 	revoked := remembers(replacedBy("ours", colleague, "other"))
 	byUs := remembers(replacedBy("ours", ourRunner, "other"))
 	ofAnotherSecret := remembers(host.Ciphertext{Secret: "mail", Digest: "ours", ReplacedBy: colleague})
-	undeclared := func(in *Inputs) { in.Host.Declared = nil }
-	noRevision := func(in *Inputs) { in.Host.Origin = &host.Stamp{Deployer: colleague} }
+	undeclared := func(in *Input) { in.Host.Declared = nil }
+	noRevision := func(in *Input) { in.Host.Origin = &host.Stamp{Deployer: colleague} }
 	const behind = "behind: your flake has the value of db that ann@laptop has replaced"
 	table{
 		"a revoked value":              expect(behind, changed("db"), revoked),
@@ -100,7 +100,7 @@ func TestWhichCiphertextsAHostRemembers(t *testing.T) {
 	type list = []host.Ciphertext
 	ours, old, retired := inPlace("ours"), inPlace("old"), replacedBy("old", ourRunner, "topic")
 	revoked, theirs := replacedBy("ours", colleague, "other"), replacedBy("old", colleague, "other")
-	behind := func(in *Inputs) {
+	behind := func(in *Input) {
 		in.Host.Origin.Deployer = colleague
 		in.Source.Ancestry = verdict.Behind
 	}
@@ -118,12 +118,12 @@ func TestWhichCiphertextsAHostRemembers(t *testing.T) {
 		"encrypted again":           {host.SecretSame, list{old}, nil, list{old, ours}},
 		"a refill":                  {host.SecretMissing, list{old, ours}, nil, list{old, ours}},
 		"a refill with a new value": {host.SecretMissing, list{old}, nil, list{retired, ours}},
-		"a value without a file":    {host.SecretChanged, list{old}, changes{func(in *Inputs) { in.Source.Digests = nil }}, list{retired}},
+		"a value without a file":    {host.SecretChanged, list{old}, changes{func(in *Input) { in.Source.Digests = nil }}, list{retired}},
 
 		"a rotation on the main branch": {host.SecretChanged, list{old}, changes{onMain}, list{mergedAt(replacedBy("old", ourRunner, host.MainBranch), committed), ours}},
 		"the main branch follows":       {host.SecretSame, list{theirs, inPlace("same"), ours}, changes{onMain}, list{mergedAt(theirs, committed), inPlace("same"), ours}},
 		"it has followed before":        {host.SecretSame, list{mergedAt(theirs, time.Unix(1, 0)), ours}, changes{onMain}, list{mergedAt(theirs, time.Unix(1, 0)), ours}},
-		"with uncommitted changes":      {host.SecretSame, list{theirs, ours}, changes{onMain, func(in *Inputs) { in.Source.Revision.Dirty = true }}, list{theirs, ours}},
+		"with uncommitted changes":      {host.SecretSame, list{theirs, ours}, changes{onMain, func(in *Input) { in.Source.Revision.Dirty = true }}, list{theirs, ours}},
 
 		"back to a replaced value":               {host.SecretChanged, list{theirs, revoked, inPlace("newer")}, nil, list{theirs, ours}},
 		"back to one that seems in place":        {host.SecretChanged, list{ours, inPlace("newer")}, nil, list{ours}},

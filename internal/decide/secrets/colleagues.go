@@ -15,12 +15,12 @@ import (
 const recordName = "secrets"
 
 // versioned are the secrets that the deploy removes, or replaces with a value from the flake. Other values don't age with a checkout.
-func (in *Inputs) versioned() []string {
+func (in *Input) versioned() []string {
 	return append(lists.Filter(in.secretsIn(host.SecretChanged), in.inFlake), in.secretsIn(host.SecretExtra)...)
 }
 
 // theirRecord is that of the deploy whose secrets this one may undo. Earlier releases wrote only the system's record.
-func (in *Inputs) theirRecord() *host.Stamp {
+func (in *Input) theirRecord() *host.Stamp {
 	switch {
 	case in.Source == nil || !in.Job.ProtectsOthersWork || !in.Job.Places:
 		return nil
@@ -39,7 +39,7 @@ func (in *Inputs) theirRecord() *host.Stamp {
 
 // replacement compares our revision with a deploy record. It leaves out ReachedMain: that the main branch has moved on must not
 // bring back a leaked value.
-func (in *Inputs) replacement(theirs *host.Stamp) verdict.Replacement {
+func (in *Input) replacement(theirs *host.Stamp) verdict.Replacement {
 	ours := in.Source
 	return verdict.Replacement{
 		Theirs: host.Origin{System: recordName, Deployed: theirs},
@@ -57,7 +57,7 @@ type comparison struct {
 }
 
 // compare asks the commits first. If git can't tell how they are related, the digests of the encrypted files count too.
-func (in *Inputs) compare(theirs *host.Stamp) comparison {
+func (in *Input) compare(theirs *host.Stamp) comparison {
 	isBehind, why := verdict.Undoes(in.replacement(theirs))
 	byCommits := comparison{isBehind: isBehind, why: why, hasDoubt: why != ""}
 	if in.Source.Ancestry != verdict.Untold {
@@ -76,13 +76,13 @@ func (in *Inputs) compare(theirs *host.Stamp) comparison {
 }
 
 // isBehind reports whether our revision may lack the last change of the host's secrets.
-func (in *Inputs) isBehind() bool {
+func (in *Input) isBehind() bool {
 	theirs := in.theirRecord()
 	return theirs != nil && in.compare(theirs).isBehind
 }
 
 // spared lets the verb secrets repair or renew some secrets from an old checkout, by leaving the versioned ones alone.
-func (in *Inputs) spared() []string {
+func (in *Input) spared() []string {
 	if !in.Job.Alone || in.Job.MayOverwrite || !in.isBehind() {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (in *Inputs) spared() []string {
 }
 
 // checkOverwrite refuses a deploy that would undo a colleague's change. A missing secret is filled in even with a revoked value.
-func (in *Inputs) checkOverwrite() (check verdict.Check) {
+func (in *Input) checkOverwrite() (check verdict.Check) {
 	theirs := in.theirRecord()
 	if theirs == nil {
 		return check

@@ -13,7 +13,7 @@ const annsDeploy = "the host's secrets were deployed by ann@laptop on 2024-01-01
 
 // systemRecord moves the deploy record to this system, where earlier releases kept it.
 func systemRecord(system string) change {
-	return func(in *Inputs) {
+	return func(in *Input) {
 		in.Host.SystemRecords = []host.Origin{{System: system}, {System: system, Deployed: in.Host.Origin}}
 		in.Host.Origin = nil
 	}
@@ -40,7 +40,7 @@ func TestADeployFromAnOldCheckout(t *testing.T) {
 	const why = annsDeploy + "your revision b of 2024-01-02 00:00 UTC does not contain that commit"
 	refused := func(names string) string { return "refused: it would replace or remove " + names + ", but " + why }
 	const spared = "warning: not replacing or removing db without --overwrite: " + why
-	matched := func(in *Inputs) {
+	matched := func(in *Input) {
 		in.Host.Origin.Matches = []host.Revision{{Commit: "m", Committed: committed}}
 		in.Source.Matches = map[string]verdict.Ancestry{"m": verdict.Contains}
 	}
@@ -74,7 +74,7 @@ func TestWhatIsSpared(t *testing.T) {
 }
 
 func TestTheRefusalSaysWhereToPull(t *testing.T) {
-	p := Decide(inputs(changed("db"), behind, func(in *Inputs) { in.Source.PullIn = "/repo" }))
+	p := Decide(inputs(changed("db"), behind, func(in *Input) { in.Source.PullIn = "/repo" }))
 	if got := p.Overwrite.Refusal.Cause; got.Kind != cause.OthersWork || got.Subject != "/repo" {
 		t.Errorf("got %+v", got)
 	}

@@ -22,7 +22,7 @@ func (p *Plan) NewRecord(now time.Time) string {
 }
 
 // earnsRecord reports whether the deploy makes a change that an older checkout could undo.
-func (in *Inputs) earnsRecord() bool {
+func (in *Input) earnsRecord() bool {
 	keepsTheirRecord := in.isBehind() && !in.Job.MayOverwrite
 	if in.Source == nil || !in.Job.Replaces || keepsTheirRecord {
 		return false
@@ -35,7 +35,7 @@ func (in *Inputs) earnsRecord() bool {
 }
 
 // record says who has deployed which secrets, and lists their ciphertexts.
-func (in *Inputs) record(now time.Time) string {
+func (in *Input) record(now time.Time) string {
 	stamp := host.Stamp{Deployer: in.Source.Deployer, Time: now.UTC().Truncate(time.Second), Revision: in.Source.Revision, Branch: in.Source.Branch}
 	declared := lists.Filter(in.Host.Declared, in.belongsToAnotherMap)
 	declared = slices.AppendSeq(declared, maps.Keys(in.Node.Secrets))
@@ -44,7 +44,7 @@ func (in *Inputs) record(now time.Time) string {
 }
 
 // belongsToAnotherMap reports whether the host has a secret that the node neither declares nor removes.
-func (in *Inputs) belongsToAnotherMap(name string) bool {
+func (in *Input) belongsToAnotherMap(name string) bool {
 	isCompared := slices.ContainsFunc(in.Host.Secrets, func(s host.Secret) bool { return s.Name == name })
 	return !isCompared && slices.Contains(in.Host.Present, name)
 }
@@ -75,26 +75,26 @@ func (p *Plan) RecordUpdate(now time.Time) *Update {
 }
 
 // maintainsRecord reports whether the secrets have a deploy record of their own, and the job answers to it.
-func (in *Inputs) maintainsRecord() bool { return in.Host.Origin != nil && in.theirRecord() != nil }
+func (in *Input) maintainsRecord() bool { return in.Host.Origin != nil && in.theirRecord() != nil }
 
 // takesOverRecord reports whether --overwrite replaces a record that would refuse our next deploy, even if no secret changes now.
-func (in *Inputs) takesOverRecord() bool {
+func (in *Input) takesOverRecord() bool {
 	return in.Job.Overwrite && in.isBehind() && len(in.Node.LeftOut) == 0
 }
 
-func (in *Inputs) addsMatch() bool {
+func (in *Input) addsMatch() bool {
 	if !in.maintainsRecord() || in.takesOverRecord() {
 		return false
 	}
 	return in.findsOwnSecrets() && verdict.MatchesDeploy(in.replacement(in.Host.Origin))
 }
 
-func (in *Inputs) reliesOnSystemRecord() bool {
+func (in *Input) reliesOnSystemRecord() bool {
 	return in.Host.Origin == nil && len(in.Node.Secrets) > 0 && !in.findsOwnSecrets()
 }
 
 // findsOwnSecrets reports whether the probe shows that the secrets in our flake are the recorded ones. A lost one shows nothing.
-func (in *Inputs) findsOwnSecrets() bool {
+func (in *Input) findsOwnSecrets() bool {
 	if !in.Job.Places || len(in.Node.LeftOut) > 0 {
 		return false
 	}

@@ -10,20 +10,20 @@ import (
 // This file has the rules of a rollback: it restores the values that the host has kept, and refills the secrets that it has lost.
 
 // switchesBack reports whether a rollback activates its target, and no reboot follows. A reboot would lose the kept values.
-func (in *Inputs) switchesBack() bool {
+func (in *Input) switchesBack() bool {
 	return in.Job.Restores && in.System.Activates && !in.System.Reboots
 }
 
-func (in *Inputs) isLiveRollback() bool { return in.switchesBack() && !in.Node.NoSystem }
+func (in *Input) isLiveRollback() bool { return in.switchesBack() && !in.Node.NoSystem }
 
-func (in *Inputs) restores() bool {
+func (in *Input) restores() bool {
 	isKeptForTarget := in.Host.KeptFor != "" && in.Host.KeptFor == in.System.ToRun
 	return in.switchesBack() && isKeptForTarget
 }
 
 // lost are the missing secrets that the map declares, and those for which a service of the target has failed. If the map's
 // secrets are not known, every service that the rollback starts counts.
-func (in *Inputs) lost() (names []string) {
+func (in *Input) lost() (names []string) {
 	if !in.isLiveRollback() {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (in *Inputs) lost() (names []string) {
 	return sortedSet(names)
 }
 
-func (in *Inputs) refills() bool {
+func (in *Input) refills() bool {
 	if in.Job.NoSecrets || !in.isLiveRollback() {
 		return false
 	}
@@ -48,7 +48,7 @@ func (in *Inputs) refills() bool {
 }
 
 // stayingMissing are the secrets that the target's services use, that will be missing, and that the rollback doesn't try to place.
-func (in *Inputs) stayingMissing() (names []string) {
+func (in *Input) stayingMissing() (names []string) {
 	lost := in.lost()
 	if in.Job.NoSecrets {
 		names = slices.Clone(lost)
@@ -67,7 +67,7 @@ func (in *Inputs) stayingMissing() (names []string) {
 
 // checkUselessRollback refuses a rollback that would change nothing. Its target is the running generation, for the sake of the
 // old values, but a boot entry doesn't bring those back, and a reboot loses them.
-func (in *Inputs) checkUselessRollback() verdict.Check {
+func (in *Input) checkUselessRollback() verdict.Check {
 	undoesLastDeploy := in.Job.Restores && !in.Job.NamesGeneration
 	onlySecretsChanged := in.Host.canRestoreInPlace() && in.System.IsRunning
 	keepsNewValues := in.System.Boots && !in.restores()

@@ -14,17 +14,17 @@ var (
 )
 
 func TestWhatARollbackDoes(t *testing.T) {
-	failing := func(in *Inputs) { in.Host.Failing = []string{app} }
-	noMap := func(in *Inputs) { in.Job.NoMap = true }
+	failing := func(in *Input) { in.Host.Failing = []string{app} }
+	noMap := func(in *Input) { in.Job.NoMap = true }
 	table{
 		"nothing is kept or lost":          expect("live"),
 		"values are kept for its target":   expect("live restores", toOtherSystem, keptFor(other)),
 		"they belong to another system":    expect("live", toOtherSystem, keptFor(running)),
-		"they belong to a specialisation":  expect("live restores", keptFor(other), func(in *Inputs) { in.System.ToRun = other }),
+		"they belong to a specialisation":  expect("live restores", keptFor(other), func(in *Input) { in.System.ToRun = other }),
 		"a reboot would lose them":         expect("", keptFor(running), lacks("db"), unfinished, reboots),
 		"nothing is activated":             expect("", keptFor(running), lacks("db"), noActivation),
-		"a deploy brings the map's":        expect("", keptFor(running), lacks("db"), func(in *Inputs) { in.Job.Restores = false }),
-		"a node without a system":          expect("", lacks("db"), func(in *Inputs) { in.Node.NoSystem, in.System.ToRun = true, "" }),
+		"a deploy brings the map's":        expect("", keptFor(running), lacks("db"), func(in *Input) { in.Job.Restores = false }),
+		"a node without a system":          expect("", lacks("db"), func(in *Input) { in.Node.NoSystem, in.System.ToRun = true, "" }),
 		"the map has lost ones":            expect("live lost:db, mail refills", lacks("mail"), lacks("db")),
 		"--no-secrets":                     expect("live lost:db", lacks("db"), noSecrets),
 		"an earlier try has placed them":   expect("live refills", unfinished),
@@ -41,7 +41,7 @@ func TestWhatARollbackDoes(t *testing.T) {
 
 func TestWhichSecretsStayMissing(t *testing.T) {
 	const token = "these secrets stay missing: token (for app.service)"
-	declared := func(in *Inputs) { in.Host.Missing = []string{in.Node.SecretFile("token")} }
+	declared := func(in *Input) { in.Host.Missing = []string{in.Node.SecretFile("token")} }
 	table{
 		"the host has it":           expect("", hasToken),
 		"nobody has it":             expect(token, idleToken),
@@ -60,16 +60,16 @@ func TestARollbackThatWouldKeepTheBadSecrets(t *testing.T) {
 		"it restores them":                  expect(""),
 		"it reboots":                        expect(refused, reboots),
 		"it only makes a boot entry":        expect(refused, noActivation),
-		"a preview changes nothing anyway":  expect("", noActivation, func(in *Inputs) { in.System.Boots = false }),
-		"the operator names the generation": expect("", reboots, func(in *Inputs) { in.Job.NamesGeneration = true }),
+		"a preview changes nothing anyway":  expect("", noActivation, func(in *Input) { in.System.Boots = false }),
+		"the operator names the generation": expect("", reboots, func(in *Input) { in.Job.NamesGeneration = true }),
 		"it goes to another system":         expect("", reboots, toOtherSystem),
 		"the host has kept nothing":         expect("", reboots, keptFor("")),
-		"it is a deploy":                    expect("", reboots, func(in *Inputs) { in.Job.Restores = false }),
+		"it is a deploy":                    expect("", reboots, func(in *Input) { in.Job.Restores = false }),
 	}.run(t, func(p *Plan) string { return outcome(p.UselessRollback) }, rollback, keptFor(running))
 }
 
 func TestWhenOnlySecretsRollBack(t *testing.T) {
-	canRollBack := func(in *Inputs) { in.System.CanRollBack = true }
+	canRollBack := func(in *Input) { in.System.CanRollBack = true }
 	table{
 		"there is no old system":       expect("alone", toOtherSystem, differs(verdict.RunsAnother)),
 		"the system stays":             expect("alone", canRollBack, differs(verdict.BootsAnother)),

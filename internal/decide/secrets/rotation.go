@@ -10,7 +10,7 @@ import (
 // This file tells a rotation, which adds, replaces or removes a secret, from a repair, which only fills in missing ones.
 
 // secretsIn names the secrets in these states, if the job deals with them and may replace any.
-func (in *Inputs) secretsIn(states ...host.SecretState) (names []string) {
+func (in *Input) secretsIn(states ...host.SecretState) (names []string) {
 	if !in.Job.Replaces || !in.due() {
 		return nil
 	}
@@ -23,19 +23,19 @@ func (in *Inputs) secretsIn(states ...host.SecretState) (names []string) {
 }
 
 // retriesRotation reports whether the host still has the old values from a failed rotation, and the job deals with that.
-func (in *Inputs) retriesRotation() bool { return in.due() && in.Host.canRestoreInPlace() }
+func (in *Input) retriesRotation() bool { return in.due() && in.Host.canRestoreInPlace() }
 
-func (in *Inputs) exceedsRepair() bool {
+func (in *Input) exceedsRepair() bool {
 	altered := in.secretsIn(host.SecretChanged, host.SecretExtra, host.SecretLate)
 	return in.retriesRotation() || len(altered) > len(in.spared())
 }
 
-func (in *Inputs) replacesValues() bool {
+func (in *Input) replacesValues() bool {
 	return in.Job.Replaces && (in.retriesRotation() || len(in.secretsIn(host.SecretChanged)) > 0)
 }
 
 // rotated leaves out a secret that is only uploaded again after a reboot, and a new value from a command.
-func (in *Inputs) rotated() []string {
+func (in *Input) rotated() []string {
 	if in.Source == nil {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (in *Inputs) rotated() []string {
 }
 
 // unitsRestartedUndrained are those that a change of secrets alone restarts.
-func (in *Inputs) unitsRestartedUndrained() []string {
+func (in *Input) unitsRestartedUndrained() []string {
 	if !in.System.UpToDate || in.Job.NoSteps {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (in *Inputs) unitsRestartedUndrained() []string {
 }
 
 // skippedDrains names the steps before the activation that act on the host, copy no file, and are not among the due ones.
-func (in *Inputs) skippedDrains(due []nodemap.Step) (names []string) {
+func (in *Input) skippedDrains(due []nodemap.Step) (names []string) {
 	for _, step := range in.Node.Before {
 		isDue := slices.ContainsFunc(due, func(other nodemap.Step) bool { return other.Name == step.Name })
 		copiesFile := step.Put != nil || step.Get != nil

@@ -15,7 +15,7 @@ func TestWhatIsMoreThanARepair(t *testing.T) {
 		"it gets another owner":          expect("exceeds", late("db")),
 		"after a failed rotation":        expect("exceeds replaces", missing("db"), afterFail),
 		"after a failed system":          expect("", missing("db"), keptFor(other)),
-		"the host runs no system":        expect("", missing("db"), func(in *Inputs) { in.Host.Running = "" }),
+		"the host runs no system":        expect("", missing("db"), func(in *Input) { in.Host.Running = "" }),
 		"--no-secrets":                   expect("", changed("db"), afterFail, noSecrets),
 		"the new value is spared":        expect("replaces", changed("db"), missing("mail"), alone, behind),
 		"a rollback with a reboot":       expect("", changed("db"), rollback, places, reboots),
@@ -26,7 +26,7 @@ func TestWhatIsMoreThanARepair(t *testing.T) {
 }
 
 func TestWhatTheHistoryListsAsRotated(t *testing.T) {
-	fromFile := func(in *Inputs) { in.Node.Secrets["db"] = nodemap.Secret{Source: nodemap.Source{File: "/db"}} }
+	fromFile := func(in *Input) { in.Node.Secrets["db"] = nodemap.Secret{Source: nodemap.Source{File: "/db"}} }
 	table{
 		"added, replaced and removed":  expect("db, key, mail", extra("mail"), changed("db"), missing("key")),
 		"a file outside the flake":     expect("db", changed("db"), fromFile),
@@ -43,7 +43,7 @@ func TestWhatTheHistoryListsAsRotated(t *testing.T) {
 func TestRestartsWithoutADrain(t *testing.T) {
 	const warning = "a change of secrets alone restarts db.service without running \"drain\"; to drain the host first, use apply, " +
 		"and give the steps that drain and return it `always = true`"
-	step := func(s nodemap.Step) change { return func(in *Inputs) { in.Node.Before = append(in.Node.Before, s) } }
+	step := func(s nodemap.Step) change { return func(in *Input) { in.Node.Before = append(in.Node.Before, s) } }
 	command := nodemap.Command{Script: "true"}
 	drain := step(nodemap.Step{Name: "drain", Run: command})
 	table{
@@ -53,7 +53,7 @@ func TestRestartsWithoutADrain(t *testing.T) {
 		"an upload":            expect("", changed("db"), step(nodemap.Step{Name: "put", Put: &nodemap.Put{}})),
 		"a download":           expect("", changed("db"), step(nodemap.Step{Name: "get", Get: &nodemap.Get{}})),
 		"a new system":         expect("", changed("db"), drain, toOtherSystem),
-		"--no-steps":           expect("", changed("db"), drain, func(in *Inputs) { in.Job.NoSteps = true }),
+		"--no-steps":           expect("", changed("db"), drain, func(in *Input) { in.Job.NoSteps = true }),
 		"a repair":             expect("", missing("db"), drain),
 		"the secret is spared": expect("", changed("db"), missing("mail"), drain, alone, behind),
 	}.run(t, func(p *Plan) string { return p.UndrainedNote([]nodemap.Step{{Name: "due"}}) })

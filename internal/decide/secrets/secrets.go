@@ -49,11 +49,11 @@ type Plan struct {
 	// change, and Supply one that would leave a service without its secret.
 	UselessRollback, Overwrite, Supply verdict.Check
 
-	in Inputs
+	in Input
 }
 
 // Decide returns the secrets' part of a host's plan.
-func Decide(in Inputs) Plan {
+func Decide(in Input) Plan {
 	return Plan{
 		Due:     in.due(),
 		Changes: in.changes(),
@@ -80,7 +80,7 @@ func Decide(in Inputs) Plan {
 	}
 }
 
-func (in *Inputs) due() bool {
+func (in *Input) due() bool {
 	differ := verdict.Need(verdict.ActSecrets, in.Host.Differences)
 	forced := in.Job.Force && len(in.Node.Secrets) > 0
 	if in.Job.Places && (differ || forced) {
@@ -89,7 +89,7 @@ func (in *Inputs) due() bool {
 	return in.restores() || in.refills()
 }
 
-func (in *Inputs) changes() (all []report.PlannedSecret) {
+func (in *Input) changes() (all []report.PlannedSecret) {
 	if !in.due() {
 		return nil
 	}

@@ -69,7 +69,7 @@ func TestMovedSinceASavedPlan(t *testing.T) {
 }
 
 func TestASecretThatStaysForAnotherMapIsNamed(t *testing.T) {
-	claims := func(in *Inputs) { in.Host.OutdatedClaims = []string{"db", "mail"} }
+	claims := func(in *Input) { in.Host.OutdatedClaims = []string{"db", "mail"} }
 	table{
 		"we declare both":     expect("", same("db"), same("mail")),
 		"we have dropped one": expect("these secrets stay, because another map has declared them too: mail", same("db")),

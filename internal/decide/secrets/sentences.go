@@ -45,7 +45,7 @@ func (p *Plan) DescribeOld() string {
 // WithUnits lists secrets with their units, such as "token (for app.service)".
 func (p *Plan) WithUnits(names []string) string { return p.in.withUnits(names) }
 
-func (in *Inputs) withUnits(names []string) string {
+func (in *Input) withUnits(names []string) string {
 	return list(lists.Map(names, func(name string) string {
 		if units := in.unitsNeeding([]string{name}); len(units) > 0 {
 			return name + " (for " + list(units) + ")"
@@ -114,7 +114,7 @@ func rebootClearsNote(names []string) string {
 	return "warning: the reboot clears these secrets, which only their node map can upload again: " + list(names)
 }
 
-func (in *Inputs) targetLacksReason(names []string) string {
+func (in *Input) targetLacksReason(names []string) string {
 	return "the rollback's target would lack secrets that the node map doesn't declare: " + in.withUnits(names)
 }
 

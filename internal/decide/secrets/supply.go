@@ -14,7 +14,7 @@ import (
 // This file makes sure that services get the secrets that they need. Without one, systemd skips a service, and no unit fails.
 
 // checkSupply refuses a deploy that would take a service's secret away, or bring a system without its secrets.
-func (in *Inputs) checkSupply() verdict.Check {
+func (in *Input) checkSupply() verdict.Check {
 	needed := in.System.Needs
 	switch {
 	case in.Job.NoSecrets:
@@ -36,7 +36,7 @@ func (in *Inputs) checkSupply() verdict.Check {
 }
 
 // checkHostSupply is the same rule for a run that has only the secrets that are already on the host.
-func (in *Inputs) checkHostSupply(needed []string) (check verdict.Check) {
+func (in *Input) checkHostSupply(needed []string) (check verdict.Check) {
 	present := in.Host.Present
 	rebootClears := in.System.Reboots && len(present) > 0
 	if rebootClears {
@@ -51,7 +51,7 @@ func (in *Inputs) checkHostSupply(needed []string) (check verdict.Check) {
 
 // checkRollbackSupply refuses a rollback whose target needs a secret that neither the host nor the map has. A service that is
 // already down without it gets no worse, and one that the rollback doesn't start leaves time to bring the secret back.
-func (in *Inputs) checkRollbackSupply() verdict.Check {
+func (in *Input) checkRollbackSupply() verdict.Check {
 	if in.System.IsRunning && !in.System.Reboots {
 		return verdict.Check{}
 	}
@@ -77,7 +77,7 @@ func (in *Inputs) checkRollbackSupply() verdict.Check {
 	return verdict.Check{Refusal: refusal(in.targetLacksReason(names), cause.Cause{Kind: cause.RollbackSecrets, Subject: in.System.RollbackMap})}
 }
 
-func (in *Inputs) onlyIdleUnitsNeed(name string) bool {
+func (in *Input) onlyIdleUnitsNeed(name string) bool {
 	uses := lists.Filter(in.Host.Uses, func(use host.SecretUse) bool { return nameOf(in.Node, use.File) == name })
 	return len(uses) > 0 && !slices.ContainsFunc(uses, func(use host.SecretUse) bool { return !use.Idle })
 }
@@ -85,7 +85,7 @@ func (in *Inputs) onlyIdleUnitsNeed(name string) bool {
 // UnitsNeeding returns the units that use one of these secrets, according to the map or to the target of a rollback.
 func (p *Plan) UnitsNeeding(names []string) []string { return p.in.unitsNeeding(names) }
 
-func (in *Inputs) unitsNeeding(names []string) (units []string) {
+func (in *Input) unitsNeeding(names []string) (units []string) {
 	for _, name := range names {
 		units = append(units, in.Node.Secrets[name].Restart...)
 	}

@@ -9,13 +9,13 @@ import (
 
 func supply(p *Plan) string { return outcome(p.Supply) }
 
-func systemNeeds(names ...string) change { return func(in *Inputs) { in.System.Needs = names } }
+func systemNeeds(names ...string) change { return func(in *Input) { in.System.Needs = names } }
 
 func TestASystemGetsItsSecrets(t *testing.T) {
 	const refused = "refused: the system's services need secrets that the node map doesn't declare: db"
-	runningNeeds := func(in *Inputs) { in.Host.Needs.All = []string{"db"} }
-	noStart := func(in *Inputs) { in.System.Starts = false }
-	noEntry := func(in *Inputs) { in.System.Boots = false }
+	runningNeeds := func(in *Input) { in.Host.Needs.All = []string{"db"} }
+	noStart := func(in *Input) { in.System.Starts = false }
+	noEntry := func(in *Input) { in.System.Boots = false }
 	table{
 		"the map declares it":           expect("", systemNeeds("db"), same("db")),
 		"it doesn't":                    expect(refused, systemNeeds("db", "mail"), same("mail")),
@@ -26,7 +26,7 @@ func TestASystemGetsItsSecrets(t *testing.T) {
 		"an untrusted map":              expect("", systemNeeds("db"), untrusted),
 		"only the old system needs it":  expect("", runningNeeds, extra("db")),
 		"secrets alone would remove it": expect(refused, runningNeeds, extra("db"), alone),
-		"it is missing already":         expect("", runningNeeds, alone, func(in *Inputs) { in.Host.Needs.Missing = []string{"db"} }),
+		"it is missing already":         expect("", runningNeeds, alone, func(in *Input) { in.Host.Needs.Missing = []string{"db"} }),
 		"it is spared":                  expect("", runningNeeds, extra("db"), missing("mail"), alone, behind),
 	}.run(t, supply)
 }
@@ -36,22 +36,22 @@ func TestASourceThatCannotDeclareSecrets(t *testing.T) {
 	refused := func(problem string) string {
 		return "refused: the system's services need secrets that the host " + problem + ", and only a node map can upload them: "
 	}
-	present := func(in *Inputs) { in.Host.Present = []string{"db"} }
+	present := func(in *Input) { in.Host.Present = []string{"db"} }
 	table{
 		"the host has the secret":     expect("", present, systemNeeds("db")),
 		"it lacks one":                expect(refused("lacks")+"key", present, systemNeeds("db", "key")),
 		"our reboot would lose it":    expect(clears+"\n"+refused("would lack after the reboot")+"db", present, systemNeeds("db"), reboots),
 		"no service says it needs it": expect(clears, present, reboots),
 		"there is none to lose":       expect(refused("lacks")+"db", systemNeeds("db"), reboots),
-	}.run(t, supply, func(in *Inputs) { in.Job.Unknown = true })
+	}.run(t, supply, func(in *Input) { in.Job.Unknown = true })
 }
 
 func TestARollbacksTargetGetsItsSecrets(t *testing.T) {
 	const refused = "refused: the rollback's target would lack secrets that the node map doesn't declare: token"
 	const withUnit = refused + " (for app.service)"
-	declares := func(in *Inputs) { in.System.RollbackNeeds.All = []string{"token"} }
-	misses := all(declares, func(in *Inputs) { in.System.RollbackNeeds.Missing = []string{"token"} })
-	stays := func(in *Inputs) { in.System.IsRunning = true }
+	declares := func(in *Input) { in.System.RollbackNeeds.All = []string{"token"} }
+	misses := all(declares, func(in *Input) { in.System.RollbackNeeds.Missing = []string{"token"} })
+	stays := func(in *Input) { in.System.IsRunning = true }
 	table{
 		"the target declares a missing one": expect(refused, misses),
 		"the host has it":                   expect("", declares, hasToken),
@@ -67,7 +67,7 @@ func TestARollbacksTargetGetsItsSecrets(t *testing.T) {
 		"both name it":                      expect(withUnit, misses, needsToken),
 		"that unit loses it in a reboot":    expect(withUnit, hasToken, reboots),
 		"that unit is already down":         expect("", use("token", host.SecretUse{Missing: true, Awaited: true})),
-		"that unit is ignored":              expect("", needsToken, func(in *Inputs) { in.Node.IgnoreUnits = []string{app} }),
+		"that unit is ignored":              expect("", needsToken, func(in *Input) { in.Node.IgnoreUnits = []string{app} }),
 		"the host keeps its system":         expect("", needsToken, stays),
 		"it reboots into the same system":   expect(withUnit, hasToken, stays, reboots),
 		"--no-secrets":                      expect("", needsToken, noSecrets),
@@ -81,7 +81,7 @@ func TestTheCausesOfMissingSecrets(t *testing.T) {
 		subject string
 	}{
 		"a deploy":      {systemNeeds("db"), cause.UndeclaredSecrets, ""},
-		"without a map": {all(systemNeeds("db"), func(in *Inputs) { in.Job.Unknown = true }), cause.UndeclaredSecrets, ""},
+		"without a map": {all(systemNeeds("db"), func(in *Input) { in.Job.Unknown = true }), cause.UndeclaredSecrets, ""},
 		"a rollback":    {all(rollback, toOtherSystem, needsToken), cause.RollbackSecrets, ".?rev=a"},
 	} {
 		in := inputs(c.change)

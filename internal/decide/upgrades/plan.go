@@ -3,7 +3,7 @@
 //
 // A rollback restores programs, but not data. So each system that the host may return to is compared with every one that will have
 // run since. A new way to return goes in [movesOf]. backups.go has the steps with onUpgrade, downgrades.go what a return would
-// downgrade, and notes.go the sentences.
+// downgrade, and sentences.go the sentences.
 package upgrades
 
 import (

@@ -14,7 +14,7 @@ import (
 )
 
 // change turns the inputs of a plain deploy into those of a row.
-type change = func(*Inputs)
+type change = func(*Input)
 
 type row struct {
 	changes []change
@@ -49,9 +49,9 @@ var (
 
 // inputs are those of a deploy to a host that is up to date. Our revision contains the one from which a colleague has deployed
 // the secrets "db", "mail" and "token".
-func inputs(changes ...change) Inputs {
+func inputs(changes ...change) Input {
 	older := &host.Revision{Commit: "a", Committed: committed.Add(-time.Hour)}
-	in := Inputs{
+	in := Input{
 		Job:    Job{Places: true, Replaces: true, ProtectsOthersWork: true},
 		Node:   nodemap.Node{Secrets: map[string]nodemap.Secret{}},
 		Host:   Host{Running: running},
@@ -68,7 +68,7 @@ func inputs(changes ...change) Inputs {
 }
 
 func all(changes ...change) change {
-	return func(in *Inputs) {
+	return func(in *Input) {
 		for _, c := range changes {
 			c(in)
 		}
@@ -77,7 +77,7 @@ func all(changes ...change) change {
 
 // secret adds one whose value is in the flake, unless its name is "token": that one comes from a command.
 func secret(name string, state host.SecretState) change {
-	return func(in *Inputs) {
+	return func(in *Input) {
 		source := nodemap.Source{Age: "/" + name + ".age"}
 		if name == "token" {
 			source = nodemap.Source{Command: []string{"pass"}}
@@ -100,32 +100,32 @@ func late(name string) change     { return secret(name, host.SecretLate) }
 func unproven(name string) change { return secret(name, host.SecretUnproven) }
 
 func differs(kind verdict.Kind) change {
-	return func(in *Inputs) { in.Host.Differences = append(in.Host.Differences, verdict.Difference{Kind: kind}) }
+	return func(in *Input) { in.Host.Differences = append(in.Host.Differences, verdict.Difference{Kind: kind}) }
 }
 
 func keptFor(system string, names ...string) change {
-	return func(in *Inputs) {
+	return func(in *Input) {
 		in.Host.KeptFor = system
 		in.Host.Old = names
 	}
 }
 
-func ancestry(a verdict.Ancestry) change { return func(in *Inputs) { in.Source.Ancestry = a } }
+func ancestry(a verdict.Ancestry) change { return func(in *Input) { in.Source.Ancestry = a } }
 
 func remembers(known ...host.Ciphertext) change {
-	return func(in *Inputs) { in.Host.Ciphertexts = known }
+	return func(in *Input) { in.Host.Ciphertexts = known }
 }
 
 // use is a secret that app.service of a rollback's target requires.
 func use(name string, how host.SecretUse) change {
 	how.File = nodemap.SecretsFolder + "/" + name
 	how.Unit = cmp.Or(how.Unit, app)
-	return func(in *Inputs) { in.Host.Uses = append(in.Host.Uses, how) }
+	return func(in *Input) { in.Host.Uses = append(in.Host.Uses, how) }
 }
 
 // lacks is a secret of the map that a rollback finds missing.
 func lacks(name string) change {
-	return func(in *Inputs) {
+	return func(in *Input) {
 		in.Node.Secrets[name] = nodemap.Secret{Path: "/keys/" + name + ".txt"}
 		in.Host.Missing = append(in.Host.Missing, in.Node.SecretFile(name))
 	}
@@ -136,35 +136,35 @@ var (
 	afterFail = all(keptFor(running), differs(verdict.SecretsOpen))
 )
 
-func alone(in *Inputs) {
+func alone(in *Input) {
 	in.Job.Alone = true
 	in.System.Starts, in.System.Boots, in.System.Activates = false, false, false
 }
 
-func rollback(in *Inputs) { in.Job = Job{Restores: true} }
+func rollback(in *Input) { in.Job = Job{Restores: true} }
 
-func noSecrets(in *Inputs) {
+func noSecrets(in *Input) {
 	in.Job.NoSecrets = true
 	in.Job.Places = false
 }
 
-func overwrite(in *Inputs) { in.Job.Overwrite, in.Job.MayOverwrite = true, true }
+func overwrite(in *Input) { in.Job.Overwrite, in.Job.MayOverwrite = true, true }
 
-func toOtherSystem(in *Inputs) {
+func toOtherSystem(in *Input) {
 	in.System.ToBoot, in.System.ToRun = other, other
 	in.System.IsRunning, in.System.UpToDate = false, false
 }
 
-func savedPlan(in *Inputs)    { in.Job.MayOverwrite = true }
-func force(in *Inputs)        { in.Job.Force = true }
-func places(in *Inputs)       { in.Job.Places = true }
-func reboots(in *Inputs)      { in.System.Reboots = true }
-func noActivation(in *Inputs) { in.System.Activates = false }
-func noSource(in *Inputs)     { in.Source = nil }
-func noRecord(in *Inputs)     { in.Host.Origin = nil }
-func onMain(in *Inputs)       { in.Source.Branch = host.MainBranch }
-func untrusted(in *Inputs)    { in.Node.LeftOut = []string{"secrets"} }
-func unfinished(in *Inputs)   { in.Host.UnfinishedRefill = true }
+func savedPlan(in *Input)    { in.Job.MayOverwrite = true }
+func force(in *Input)        { in.Job.Force = true }
+func places(in *Input)       { in.Job.Places = true }
+func reboots(in *Input)      { in.System.Reboots = true }
+func noActivation(in *Input) { in.System.Activates = false }
+func noSource(in *Input)     { in.Source = nil }
+func noRecord(in *Input)     { in.Host.Origin = nil }
+func onMain(in *Input)       { in.Source.Branch = host.MainBranch }
+func untrusted(in *Input)    { in.Node.LeftOut = []string{"secrets"} }
+func unfinished(in *Input)   { in.Host.UnfinishedRefill = true }
 
 // flags names those that are true.
 func flags(values map[string]bool) string {

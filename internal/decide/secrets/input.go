@@ -11,8 +11,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// Inputs are all that the rules rest on. Each rule is a method that reads nothing else, so their order doesn't matter.
-type Inputs struct {
+// Input is all that the rules rest on. Each rule is a method that reads nothing else, so their order doesn't matter.
+type Input struct {
 	Job Job
 	// Node declares the secrets. Beside those, only its ignored units, its steps and LeftOut count here.
 	Node   nodemap.Node
@@ -126,7 +126,7 @@ func nameOf(node nodemap.Node, file string) string {
 }
 
 // inFlake reports whether a secret's value is stored in the flake, so that an old checkout has an old value.
-func (in *Inputs) inFlake(name string) bool { return in.Node.Secrets[name].InFlake() }
+func (in *Input) inFlake(name string) bool { return in.Node.Secrets[name].InFlake() }
 
 // without returns the names that are not among the others.
 func without(names, others []string) []string {
