@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"slices"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/cause"
@@ -89,7 +91,8 @@ func TestSuggestedCommands(t *testing.T) {
 	}
 	// A command repeats its verb only with flags that this has.
 	for kind := range cause.NoUnit + 1 {
-		if kind != cause.HarmfulSteps && kind != cause.FailedUnits && kind != cause.SwitchReported && kind != cause.UnitsSentBack { // a plan starts no unit
+		needStartedUnits := []cause.Kind{cause.HarmfulSteps, cause.FailedUnits, cause.SwitchReported, cause.UnitsSentBack, cause.Stranded}
+		if !slices.Contains(needStartedUnits, kind) { // a plan starts none
 			suggested(t, "plan .#eu", because(kind))
 		}
 	}

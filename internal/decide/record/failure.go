@@ -46,6 +46,9 @@ func (r Outcome) ownFailure() *host.Failure {
 func (r Outcome) failedDowngrades() []string {
 	p := r.plan
 	all := slices.Clone(p.Assessment.FailedDowngrades)
+	if len(p.Assessment.Stranded) > 0 { // those services have a record of their own, and say nothing against undoing this deploy
+		all = slices.Clone(cmp.Or(p.Host.Failure, &host.Failure{}).FailedDowngrades)
+	}
 	hasMoved := p.Host.BaseOf(p.Host.Running) != p.ToBoot() && r.Last().Running == p.ToRun()
 	if !hasMoved || len(r.End().Units) == 0 {
 		return all

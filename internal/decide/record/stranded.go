@@ -58,11 +58,16 @@ func (e StrandedStarted) assess(r *Record) finding {
 type StrandedChecked struct {
 	// Failed are those of [Stranded.Unproven] that further readings have shown as failed.
 	Failed []string
-	// IsCutShort says that the host has not answered, so that nothing shows that the remembered ones work.
+	// IsCutShort says that the host has not answered. The others then stay remembered, although they were last seen working.
 	IsCutShort bool
 }
 
-func (StrandedChecked) assess(*Record) finding { return finding{} }
+func (e StrandedChecked) assess(*Record) (f finding) {
+	if e.IsCutShort {
+		f.note("could not check whether the services that had failed since a downgrade stay up")
+	}
+	return f
+}
 
 func (r Stranded) isUsable(reading *host.Host) bool {
 	return reading != nil && reading.UnitsUnread == "" && reading.Running == r.plan.Host.Running
@@ -98,11 +103,7 @@ func (r Stranded) failing() []string {
 	} else if r.isUsable(lastOrZero[StrandedStarted](r.Record).Host) {
 		units = r.Last().FailedUnits
 	}
-	checked := lastOrZero[StrandedChecked](r.Record)
-	if checked.IsCutShort {
-		units = lists.Union(units, stranded.Services(r.memory().Services).Units())
-	}
-	return slices.DeleteFunc(lists.Union(units, checked.Failed), r.job.Node.Ignores)
+	return slices.DeleteFunc(lists.Union(units, lastOrZero[StrandedChecked](r.Record).Failed), r.job.Node.Ignores)
 }
 
 // AtRisk names the services that are stranded if they fail. One reading can't clear them: it may catch a start that is about to fail.
@@ -168,7 +169,8 @@ func (r Stranded) comparisonWith(system string) (VersionsCompared, bool) {
 func (r Stranded) evidence() stranded.Evidence {
 	now := r.Last()
 	now.Failure = r.plan.Host.Failure
-	e := stranded.Evidence{Returns: stranded.OnHost(now).Returns}
+	onHost := stranded.OnHost(now)
+	e := stranded.Evidence{Returns: onHost.Returns, TimerJobs: onHost.TimerJobs}
 	for _, system := range r.returnedFrom() {
 		compared, _ := r.comparisonWith(system)
 		e.Returns = append(e.Returns, compared.Changes...)
@@ -184,7 +186,9 @@ func (r Stranded) evidence() stranded.Evidence {
 	memory := r.memory()
 	since, isCompared := r.comparisonWith(memory.System)
 	hasJustRun := memory.System == r.plan.Host.BaseOf(r.plan.Host.Running)
-	if hasJustRun || memory.System == r.running() || (isCompared && since.Failure == "") {
+	isOnHost := slices.ContainsFunc(r.plan.Host.Generations, func(g host.Generation) bool { return g.System == memory.System })
+	isCollected := since.Failure != "" && !isOnHost
+	if hasJustRun || memory.System == r.running() || (isCompared && !isCollected) {
 		e.Remembered, e.Since = memory.Services, since.Changes
 	}
 	return e
@@ -233,6 +237,19 @@ func (r Stranded) acceptedNote() string {
 	return ""
 }
 
+// unresolved names the services at risk that don't fail, but haven't been seen to work either. One that somebody has stopped would
+// fail again at the next boot.
+func (r Stranded) unresolved() []string {
+	if lastOrZero[StrandedChecked](r.Record).IsCutShort {
+		return r.AtRisk()
+	}
+	units := r.Last().Units.ByName()
+	return lists.Filter(r.AtRisk(), func(name string) bool {
+		unit := units[name]
+		return unit.Load == "loaded" && unit.Active == "inactive" && !unit.Done
+	})
+}
+
 // toRemember returns what the host should remember after the deploy, which may be nil. isNews says that its history needs a line for that.
 func (r Stranded) toRemember() (memory *host.Stranded, isNews bool) {
 	earlier := r.plan.Host.Stranded
@@ -242,7 +259,7 @@ func (r Stranded) toRemember() (memory *host.Stranded, isNews bool) {
 	if r.acceptedNote() != "" {
 		return nil, true
 	}
-	if services := r.evidence().Among(r.failing()); len(services) > 0 {
+	if services := r.evidence().Among(lists.Union(r.failing(), r.unresolved())); len(services) > 0 {
 		memory = &host.Stranded{System: r.running(), Services: services}
 	}
 	haveRecovered := memory == nil && !r.hasFailed() && len(r.AtRisk()) > 0

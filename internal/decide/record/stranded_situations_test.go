@@ -59,6 +59,10 @@ func TestAServiceThatFailsSinceADowngradeIsNoOldFailure(t *testing.T) {
 	holdsNoneBack := afterwards("other nodes go on", func(r *record.Record) bool { return r.Outcome().IsOnlyUnwell() })(true)
 	fails := all(is(verdict.Degraded), says("still failing since the host downgraded "+major+": "+app), means("backup"), omits("rollback"),
 		holdsNoneBack, rollsBack("nothing"), blames(false))
+	appIs := func(unit host.Unit) move {
+		unit.Name = app
+		return func(w *world) { w.now.Units = host.Units{unit} }
+	}
 	frozen := func(w *world) { w.now.Freeze = &host.Freeze{} }
 	testedNewer := func(change string) move {
 		return func(w *world) {
@@ -73,7 +77,10 @@ func TestAServiceThatFailsSinceADowngradeIsNoOldFailure(t *testing.T) {
 		"the probe has caught a start": {strandedOn(newSystem), appWorks, probe, start(appFails), check, fails},
 		"systemd doesn't answer":       {strandedOn(newSystem), probe, start(appWorks, systemdHangs), check, fails},
 		"so has the last reading":      {strandedOn(newSystem), probe, start(appWorks), over, unproven(1), then(record.StrandedChecked{Failed: []string{app}}), fails},
-		"no further reading succeeds":  {strandedOn(newSystem), appWorks, probe, over, then(record.StrandedChecked{IsCutShort: true}), fails},
+		"no further reading succeeds":  {strandedOn(newSystem), appWorks, probe, over, then(record.StrandedChecked{IsCutShort: true}), is(verdict.Unchanged), says("could not check"), records("none")},
+		"somebody has stopped it":      {strandedOn(newSystem), appWorks, appIs(host.Unit{Load: "loaded", Active: "inactive"}), probe, check, is(verdict.Unchanged), records("none")},
+		"it has finished its work":     {strandedOn(newSystem), appWorks, appIs(host.Unit{Load: "loaded", Active: "inactive", Done: true}), probe, check, records("cleared")},
+		"it is a timer's job":          {testedNewer(major), appFails, appIs(host.Unit{Active: "failed", TimerJob: true}), probe, check, is(verdict.Unchanged)},
 		"a plan only warns":            {strandedOn(newSystem), probe, is(verdict.Unchanged), records("none")},
 		"the host is frozen":           {strandedOn(newSystem), frozen, probe, startIsDue(false), check, fails},
 		"the node ignores it":          {ignoringApp, strandedOn(newSystem), probe, check, is(verdict.Unchanged), records("cleared")},
@@ -98,6 +105,10 @@ func TestAServiceThatFailsSinceADowngradeIsNoOldFailure(t *testing.T) {
 		"it fails as well":          {strandedOn(oldSystem), deploy, finds(oldSystem, "app 1.0 → 2.0"), is(verdict.Switched), records("cleared")},
 		"the record's system is gone": {strandedOn(otherSystem), deploy, over, compare(otherSystem, "", "no such path"), check, is(verdict.Switched),
 			says("could not check")},
+		"or only can't be read": {strandedOn(otherSystem), func(w *world) { w.now.Generations = []host.Generation{{Number: 1, System: otherSystem}} },
+			deploy, over, compare(otherSystem, "", "timed out"), check, fails},
+		"a deploy breaks another unit": {strandedOn(oldSystem), probe, activate(func(w *world) { w.now.FailedUnits = []string{app, "web.service"} }), over,
+			afterwards("downgrades in the failure's record", func(r *record.Record) int { return len(r.Outcome().OutcomeLine("id").Failed.FailedDowngrades) })(0)},
 		"an automatic rollback strands it": {autoRollback, probe, activate(appFails), rollBack(), finds(newSystem, minor), is(verdict.WentBack),
 			records(oldSystem + " " + minor)},
 		"an automatic rollback repairs it": {autoRollback, probe, activate(appFails), rollBack(appWorks), comparisons(0), check, records("cleared")},

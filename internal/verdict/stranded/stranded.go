@@ -68,11 +68,14 @@ type Evidence struct {
 	Returns []Change
 	// NewlyFailed are the units that worked before the host had those systems.
 	NewlyFailed []string
+	// TimerJobs never count. They often fail for other reasons, and no deploy would start them again to find out.
+	TimerJobs []string
 }
 
 // OnHost is the evidence that a host's history has about its running system.
 func OnHost(h host.Host) (e Evidence) {
 	base := h.BaseOf(h.Running)
+	e.TimerJobs = h.Units.Names(func(u host.Unit) bool { return u.TimerJob })
 	if h.Stranded != nil && h.Stranded.System == base {
 		e.Remembered = h.Stranded.Services
 	}
@@ -89,7 +92,7 @@ func OnHost(h host.Host) (e Evidence) {
 
 // Among returns those of some failing units that are stranded; nil if none is.
 func (e Evidence) Among(failing []string) (found Services) {
-	for _, unit := range failing {
+	for _, unit := range lists.Without(failing, e.TimerJobs) {
 		downgrade, isStranded := e.stillOlder(unit)
 		if !isStranded {
 			downgrade, isStranded = e.returned(unit)
