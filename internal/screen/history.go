@@ -88,12 +88,16 @@ func detailsOf(c timeline.Change) (lines []string) {
 	if c.Reason != "" {
 		lines = append(lines, quoted(c.Reason))
 	}
+	preposition := "from"
+	if c.Kind == timeline.Rollback {
+		preposition = "to"
+	}
 	for _, revision := range c.Revisions {
 		var words []string
 		if commit := timeline.CommitOf(revision); commit != revision {
 			words = append(words, "uncommitted changes on", report.Printable(report.ShortRevision(commit)))
 		} else if onlyCommit(c) == "" {
-			words = append(words, "from", report.Printable(report.ShortRevision(commit)))
+			words = append(words, preposition, report.Printable(report.ShortRevision(commit)))
 		}
 		if subject := c.Subjects[revision]; subject != "" {
 			words = append(words, quoted(subject))

@@ -34,7 +34,7 @@ func TestHistoryRows(t *testing.T) {
 		"- " + run + ` x: web uncommitted changes on aaaaaaaa "Raise the cache"`:     {Kind: timeline.Deploy, Revisions: []string{a + "-dirty"}, Runs: []string{run}},
 		"- " + run + " x: web continued by later":                                    {Kind: timeline.Deploy, Runs: []string{run, "later"}},
 		"- back to bbbbbbbb x: web":                                                  {Kind: timeline.Rollback, Revisions: []string{b}},
-		`- rollback x: web from aaaaaaaa "Raise\x1b the cache" from bbbbbbbb`:        {Kind: timeline.Rollback, Revisions: []string{a, b}},
+		`- rollback x: web to aaaaaaaa "Raise\x1b the cache" to bbbbbbbb`:            {Kind: timeline.Rollback, Revisions: []string{a, b}},
 		"another tool - x: web from bbbbbbbb":                                        {Kind: timeline.OtherTool, Revisions: []string{b}},
 		`ann freeze x: web "orders get lost\n2027-01-04 09:02 bob lift lifted: web"`: {Kind: timeline.Freeze, By: []host.Deployer{ann}, Reason: "orders get lost\n2027-01-04 09:02 bob lift lifted: web"},
 	} {

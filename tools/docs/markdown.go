@@ -84,7 +84,7 @@ func sentence(text string) string {
 func examples(cmd *cobra.Command, prefix string) string {
 	var b strings.Builder
 	for line := range strings.Lines(cmd.Example) {
-		command, comment, found := strings.Cut(strings.TrimSpace(line), "    ")
+		command, comment, found := strings.Cut(strings.TrimSpace(line), "   ")
 		if found {
 			command = fmt.Sprintf("%-40s # %s", command, strings.TrimSpace(comment))
 		}
