@@ -41,6 +41,8 @@ type Stamp struct {
 	Checks []uint32 `json:"-"`
 	// Left are the systems that a rollback took the host away from.
 	Left []string `json:"left,omitempty"`
+	// LeftWorking says that nothing speaks against those systems: the rollback took a fleet back to a commit, and this host was well.
+	LeftWorking bool `json:"-"`
 	// Matches are commits that have since found their own system or secrets in place. A deploy that contains one undoes nothing.
 	// The host keeps them as further lines of the record.
 	Matches []Revision `json:"-"`
@@ -169,13 +171,14 @@ func (s State) Story(o Origin) string {
 // storedStamp has the fields that hosts keep, but that are no part of our JSON output.
 type storedStamp struct {
 	Stamp
-	Branch string   `json:"branch,omitempty"`
-	Checks []uint32 `json:"checks,omitzero"`
+	Branch      string   `json:"branch,omitempty"`
+	Checks      []uint32 `json:"checks,omitzero"`
+	LeftWorking bool     `json:"leftWorking,omitempty"`
 }
 
 // Line is the stamp as a host keeps it.
 func (s Stamp) Line() string {
-	text, _ := json.Marshal(storedStamp{s, s.Branch, s.Checks}) // fails only for a year beyond 9999; the host then keeps nothing
+	text, _ := json.Marshal(storedStamp{s, s.Branch, s.Checks, s.LeftWorking}) // fails only for a year beyond 9999; the host then keeps nothing
 	return string(text)
 }
 
@@ -264,6 +267,7 @@ func parseStamp(record string) *Stamp {
 	s.Node = PlainName(s.Node)
 	s.Branch = PlainName(stored.Branch)
 	s.Checks = stored.Checks
+	s.LeftWorking = stored.LeftWorking
 	s.Left = slices.DeleteFunc(s.Left, func(system string) bool { return !plain.MatchString(system) })
 	if !s.Revision.Valid() {
 		s.Revision = nil

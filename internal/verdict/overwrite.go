@@ -58,7 +58,7 @@ func Undoes(r Replacement) (refuse bool, why string) {
 		return refuse, why
 	case r.Revision == nil:
 		return false, noRevision
-	case slices.Contains(back.Left, r.Wanted):
+	case slices.Contains(back.Left, r.Wanted) && !back.LeftWorking: // else a revert of the bad commit may not change this host
 		return true, "this deploy brings back the system that was rolled back"
 	case back.Deployer == host.Deployer{} && r.Revision.Dirty: // it may have been this person, who is now trying a fix
 		return false, dirtyIsNewer

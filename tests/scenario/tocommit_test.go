@@ -44,4 +44,8 @@ func TestRollbackToACommit(t *testing.T) {
 	// Only web knows that commit, and no host knows the newest one.
 	deployer(0, "deploy-ssh rollback db --to w2", "asking the others", "unchanged")
 	deployer(1, "deploy-ssh rollback web --to w4", `deploy-ssh freeze web --lift`, `deploy-ssh apply \S+rev=\w{40}\S* web --overwrite`, `--to \w{12}`)
+
+	// The revert leaves db with the system that the rollback took from it.
+	deployer(0, "git config user.name Ann; deploy-ssh freeze --all --lift; "+commit("w5", "d3")+"deploy-ssh apply -p 2", "brings back a system that was rolled back")
+	db(0, "cat /run/current-system/nixos-version", "d3")
 }

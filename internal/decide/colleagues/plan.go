@@ -22,6 +22,8 @@ type Input struct {
 	Source *Source
 	// Protects is false for a rollback, which is meant to undo other people's work. MayOverwrite turns a refusal into a note.
 	Protects, MayOverwrite bool
+	// LeavesWorking is that of [host.Stamp.LeftWorking], for the record of a rollback.
+	LeavesWorking bool
 	// IsUpToDate says that the job brings no system or profile.
 	IsUpToDate bool
 	System     System

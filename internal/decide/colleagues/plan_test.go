@@ -183,3 +183,31 @@ func TestWhatAJobRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestARevertMayBringBackWhatAHealthyHostHasLost(t *testing.T) {
+	for name, tt := range map[string]struct {
+		wasWorking bool
+		committed  time.Duration
+		isRefused  bool
+	}{
+		"a commit after the rollback": {true, time.Hour, false},
+		"not an older one":            {true, -time.Hour, true},
+		"not a system that was bad":   {false, time.Hour, true},
+	} {
+		byAnn := inputFor(rollsBack, func(in *Input) {
+			in.Source.Deployer.User, in.LeavesWorking = "ann", tt.wasWorking
+			in.Host.Running, in.Host.Default = "/new", "/new"
+		})
+		h, err := host.Parse([]byte("origin /nix/store/a rolled-back " + Decide(byAnn).Record(noon) + "\nobserved yes\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		check := Decide(inputFor(func(in *Input) {
+			in.Host.Records = []host.Origin{{System: "/old", RolledBack: h.Origins[0].RolledBack}}
+			in.Source.Revision.Committed = noon.Add(tt.committed)
+		})).Check()
+		if (check.Refusal != nil) != tt.isRefused {
+			t.Errorf("%s: ends with %+v", name, check.Refusal)
+		}
+	}
+}

@@ -23,6 +23,7 @@ func (p Plan) Record(now time.Time) string {
 		record.Checks = source.checkDigests()
 	} else {
 		record.Left = p.in.left()
+		record.LeftWorking = p.in.LeavesWorking
 	}
 	return record.Line()
 }

@@ -34,6 +34,7 @@ func (p *Plan) decideColleagues() colleagues.Plan {
 			Toplevel: p.ToBoot(), IsDue: p.SystemDue, Activates: p.Activates, Boots: p.Goal.Boots(),
 			IsDeployed: p.Policy.BringsSystem && !p.Node.NoSystem && p.Goal.ChangesHosts(),
 		},
+		LeavesWorking:     p.Rollbacks.LeavesWorking(h.Failing()),
 		ActivatesProfiles: p.ActivatesProfiles(),
 		Host:              colleagues.Host{Running: h.Running, Default: h.Profile, Generation: h.Generation, Records: h.Origins, BaseOf: h.BaseOf, Story: h.Story},
 		Lineage:           p.Lineage,

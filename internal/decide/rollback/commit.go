@@ -118,6 +118,13 @@ func (in Input) atCommit(past Past) (verdict.Destination, tocommit.Target) {
 	return verdict.Destination{System: then.System, Generation: then.Generation, Rule: verdict.Named}, then
 }
 
+// LeavesWorking reports whether the rollback may take good deploys from this host. One to a commit undoes all later commits on all
+// hosts, although usually only one of them is bad, and only for some hosts.
+func (p Plan) LeavesWorking(failingUnits []string) bool {
+	hasFailed := slices.ContainsFunc(p.all, func(t Target) bool { return t.History.HasFailed() })
+	return p.in.Request.ToCommit() && len(failingUnits) == 0 && !hasFailed
+}
+
 // commitRefusal says why the system or a profile can't return to the commit.
 func (p Plan) commitRefusal(t Target) *verdict.Decision {
 	c := p.in.Request.Commit

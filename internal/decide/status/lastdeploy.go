@@ -114,6 +114,9 @@ func (r Readings) WithEdits(edits Edits) Readings {
 		}
 		oldest = max(oldest, index)
 	}
+	if oldest >= 0 && keepsEveryFault(*a, trail, edits) {
+		a.Rollback = verdict.Rollback{}
+	}
 	if oldest >= 0 && mayAddRollback(*a) {
 		a.Rollback = verdict.RollbackTo(h, goodBefore(trail, oldest, a.History))
 		if a.Rollback.System != "" {
@@ -122,6 +125,16 @@ func (r Readings) WithEdits(edits Edits) Readings {
 	}
 	r.Edits, r.Plan = edits, &p
 	return r
+}
+
+// keepsEveryFault reports whether the rollback of the last deploy would lead to a system with the very units that it is blamed
+// for. That happens if a unit breaks some time after its change, while a later deploy is under way.
+func keepsEveryFault(a verdict.Assessment, trail []transition, edits Edits) bool {
+	targetLacksEdit := func(unit string) bool {
+		index, isKnown := edits.LastIn[unit]
+		return !isKnown || !slices.ContainsFunc(trail[:index+1], func(t transition) bool { return t.to == a.Rollback.System })
+	}
+	return len(a.Blamed) > 0 && !slices.ContainsFunc(a.Blamed, targetLacksEdit)
 }
 
 // isSuspect reports whether a unit's failure is a reason to undo the deploy that has changed it. After a rollback, somebody has

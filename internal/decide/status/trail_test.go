@@ -78,6 +78,11 @@ func story(events string) change {
 func TestAnEarlierDeployBehindAFailedUnit(t *testing.T) {
 	const byB = "an earlier deploy last changed app.service: revision bbbbbbbb, by Person b on 2001-09-09 02:46 UTC"
 	const toA, none = "deploy-ssh rollback web --to aaaaaaaa", "!deploy-ssh rollback"
+	blamesLastDeploy := func(units ...string) change {
+		return func(_ *Readings, h *host.Host) {
+			h.Failure = &host.Failure{System: h.Running, Verdict: string(verdict.Degraded), Units: units, NewSystem: true}
+		}
+	}
 	loss := danger.Danger{Name: "data", Subject: "/srv", Text: "/srv would be hidden", StopsRollback: true}
 	for _, tt := range []struct {
 		name, events string
@@ -97,6 +102,8 @@ func TestAnEarlierDeployBehindAFailedUnit(t *testing.T) {
 		{"the target has no commit", "a* b c", "bc", 9, nil, []string{byB, "rollback web --to 2"}},
 		{"the deploy has none", "a b* c", "bc", 9, nil, []string{"app.service: generation 3, by Person b on", toA}},
 		{"the node has a profile", "a b c", "bc", 9, home(host.Profile{Package: newHome}), []string{byB, " --to 2", "!--to aaaaaaaa"}},
+		{"it failed during the last deploy", "a b c!", "bc", 9, blamesLastDeploy(app), []string{byB, toA, "1 later deploy."}},
+		{"which has broken another unit too", "a b c!", "bc", 9, all(fails(app, "web.service"), blamesLastDeploy(app, "web.service")), []string{"--to 3", "!--to aaaaaaaa"}},
 		{"a later deploy has failed", "a b c! d", "bcd", 9, nil, []string{byB, toA, "2 later deploys"}},
 		{"the deploy before has failed", "e a! b c", "bc", 9, nil, []string{"revision bbbbbbbb", "--to eeeeeeee"}},
 		{"a later one was retried", "a b c! c", "bc", 9, nil, []string{byB, toA, "1 later deploy."}},
@@ -119,7 +126,7 @@ func TestAnEarlierDeployBehindAFailedUnit(t *testing.T) {
 		}
 		r := readingsOf(host).WithTrouble(fmt.Sprintf("looping %s\nfailed-at %[1]s @%d\n", app, hour(tt.failedAt).Unix()), strings.TrimSpace)
 		has := func(system string) bool { return strings.Contains(tt.same, system[len(system)-1:]) }
-		r = r.WithEdits(r.Suspicion().Search(func(...string) error { return nil }, func(before, after, _ string) bool { return has(before) != has(after) }))
+		r = r.WithEdits(r.Suspicion().Search(func(...string) error { return nil }, func(before, after, unit string) bool { return unit == app && has(before) != has(after) }))
 		got := text(Judge(r, call))
 		for _, want := range tt.want {
 			if words, isUnwanted := strings.CutPrefix(want, "!"); strings.Contains(got, words) == isUnwanted {
