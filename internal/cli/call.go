@@ -60,12 +60,15 @@ func callAsGiven(p Process, flags *pflag.FlagSet, verb, ref string, nixArgs []st
 			case name == "password-fd" || name == "password-file" && once:
 				add("ask-password", "--ask-password")
 			case (name == "on" || name == "exclude") && slices.Contains(strings.Split(value, ","), "-"):
-				c.Retries = false
+				c.LostSelection = true
 			default:
 				add(name, pasted.FlagWords(f, value)...)
 			}
 		}
 	})
+	if c.LostSelection {
+		c = c.WithLostSelection()
+	}
 	c.Retries = c.Retries && !flags.Changed("no-report")
 	c.Reaches = c.Reaches && !flags.Changed("combined")  // its node is not in the map
 	c.Reaches = c.Reaches && !flags.Changed("untrusted") // the other verbs would trust the map

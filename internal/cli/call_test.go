@@ -135,6 +135,11 @@ func TestSuggestionsKeepHowAHostIsTreated(t *testing.T) {
 		{optional.DeployOnly([]string{"web", "db"}, "canary")[0].Line, "deploy-ssh apply --no-report --exclude canary"},
 		{callWith("plan --out p -F cfg --target-host h --skip-offline", "NIX_SSHOPTS=-p2").ApplyPlan("p"),
 			"NIX_SSHOPTS=-p2 deploy-ssh apply --plan p --skip-offline --ssh-config cfg --target-host h"},
+		{fmt.Sprint(callWith("apply --on -").GoOnWithout([]string{"canary"})), "[]"},
+		{callWith("apply --on -").Locally(), "add --local"},
+		{callWith("apply --on -").UndoRun("x", false), "deploy-ssh rollback --run=x"},
+		{callWith("rollback --all --exclude -").Lifting([]string{"db"}, false), "deploy-ssh freeze db --lift"},
+		{callWith("plan --all --exclude -").PlanWithBuild([]string{"db", "web"}), "deploy-ssh plan --on db,web --build"},
 		{callWith("apply --on db --sudo").Locally(), "run:\n  deploy-ssh apply --on db --sudo --local"},
 	} {
 		if tt.got != tt.want {

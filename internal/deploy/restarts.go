@@ -8,9 +8,9 @@ import (
 )
 
 // ForeseeRestarts returns a function that reports whether a rollback may stop or restart a unit of its host. If the systems can't
-// be compared, that is true for every unit.
+// be compared, or the host reboots, that is true for every unit that the host has.
 func (w *Worker) ForeseeRestarts(ctx context.Context) func(unit string) bool {
-	ctx, cancel := context.WithTimeout(ctx, dangerLimit)
+	comparing, cancel := context.WithTimeout(ctx, dangerLimit)
 	defer cancel()
 	plan := w.Record.Plan()
 	var foreseen report.Planned
@@ -22,12 +22,26 @@ func (w *Worker) ForeseeRestarts(ctx context.Context) func(unit string) bool {
 	restartsAny := plan.Reboot.IsDue()
 	switchesSystem := plan.Activates && plan.SystemDue && plan.ToRun() != plan.Host.Running
 	if switchesSystem && !restartsAny {
-		err := w.Planner().compareOnHost(ctx, &foreseen)
+		err := w.Planner().compareOnHost(comparing, &foreseen)
 		p := foreseen.Predicted
 		if p != nil {
 			units = slices.Concat(units, p.Stop, p.Restart, p.Dependents)
 		}
 		restartsAny = err != nil || p == nil || len(p.Unknown) > 0
 	}
-	return func(unit string) bool { return restartsAny || slices.Contains(units, unit) }
+	if restartsAny {
+		return w.presentUnits(ctx)
+	}
+	return func(unit string) bool { return slices.Contains(units, unit) }
+}
+
+// presentUnits returns a function that reports whether the host has a unit. If its units can't be listed, it may have any.
+func (w *Worker) presentUnits(ctx context.Context) func(unit string) bool {
+	ctx, cancel := context.WithTimeout(ctx, dangerLimit)
+	defer cancel()
+	listed, err := w.hostStore(w.Record.Plan().Host.Running, forDiffs).Units(ctx, false, nil)
+	return func(unit string) bool {
+		_, isInactive := listed.Inactive[unit]
+		return err != nil || isInactive || listed.States[unit] != ""
+	}
 }

@@ -110,9 +110,19 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 		if rep := l.byName[t.job.Node.Name]; rep != nil {
 			rep.deployID = t.ID
 			rep.isSelected, rep.isPending = true, true
+			if l.inRollback && f.hasFoundDead(rep.node.Name) { // each try takes a whole timeout
+				rep.reading, rep.readAt = withoutAnswer(verdict.Decision{Verdict: verdict.Unreachable}, rep.reading), time.Now()
+				rep.reading.IsSilent = true
+			}
 		}
 	}
 	return l
+}
+
+// hasFoundDead reports whether the search for offline hosts, or a preview, has got no answer from a node's host.
+func (f *Fleet) hasFoundDead(node string) bool {
+	end := f.foretold[node]
+	return f.Offline[node] != "" || (end != nil && end.Verdict == verdict.Unreachable)
 }
 
 // snapshot describes the replicas for a decision. Those that have got as far as from count as changing. The caller holds [ledger.mu].
@@ -120,7 +130,7 @@ func (l *ledger) snapshot(from progress) []rollout.Replica {
 	return lists.Map(l.replicas, func(rep *replica) rollout.Replica {
 		described := rollout.Replica{
 			Name: rep.node.Name, Tags: rep.node.Tags, Awaits: rep.node.Awaits, Reading: rep.reading, InRollback: l.inRollback,
-			IsPending: rep.isPending || rep.progress == starting, Changing: rep.progress >= from,
+			IsPending: rep.isPending || rep.progress == starting, IsStarting: rep.progress == starting, Changing: rep.progress >= from,
 			IsHarmed: rep.harm == proven || (rep.harm == suspected && rep.reading.State != rollout.Available),
 		}
 		if l.inRollback && !rep.changedAt.IsZero() { // a rollback that has failed may have left no record

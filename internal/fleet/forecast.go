@@ -64,6 +64,7 @@ func expected(t *task, plan report.Planned) rollout.Expected {
 		n.Failure = string(plan.Verdict)
 	}
 	n.NeedsRoom = n.Effect != rollout.NoEffect && t.Record.Plan().NeedsRoom()
+	n.Revives = n.Failure == "" && t.revives()
 	return n
 }
 

@@ -100,6 +100,7 @@ func (r *Run) Deploy(ctx context.Context, buildErrors map[string]error) []report
 			t.Session.Withdraw() // or its early probe would decide another node's verdict by its speed
 		}
 	}
+	r.releaseBrokenReplicas(ctx)
 	for r.current.To < len(r.counted) {
 		r.current = r.nextWave(ctx)
 		if held := r.wave(ctx, r.counted[r.current.From:r.current.To]); len(held) > 0 {

@@ -22,6 +22,9 @@ type Call struct {
 	// Reaches says that other verbs find the same hosts with these arguments, and Repeats that the verb does the same
 	// again. Retries says that --retry-failed then selects the failed nodes.
 	Reaches, Repeats, Retries bool
+	// LostSelection says that nodes were selected or excluded on standard input. Flags has no selection then, so a command must
+	// name its nodes.
+	LostSelection bool
 	// InCI says that the next command may run on another machine, which has none of this one's reports.
 	InCI bool
 	// Assignments repeat settings that came from the environment, and Variables name those that may be secret.
@@ -63,14 +66,30 @@ func (c Call) filter(keep bool, names []string) Call {
 func (c Call) only(names ...string) Call    { return c.filter(true, names) }
 func (c Call) without(names ...string) Call { return c.filter(false, names) }
 
+// WithLostSelection returns the call of a run that has read a part of its selection from standard input.
+func (c Call) WithLostSelection() Call {
+	c.LostSelection, c.Retries = true, false
+	return c.without("on", "exclude", "all")
+}
+
+// selecting is [Call.line] for arguments that select the nodes by themselves.
+func (c Call) selecting(verb string, args ...string) string {
+	c.LostSelection = false
+	return c.line(verb, "", args...)
+}
+
 // selectsOnly reports whether the call has named this node and no other.
 func (c Call) selectsOnly(node string) bool {
 	selection := c.only("on", "exclude").Flags
 	return len(selection) == 1 && slices.Equal(selection[0].Words, []string{"--on", node})
 }
 
-// line calls a verb on a node, with the call's arguments and more. Without a node, the flags select the nodes.
+// line calls a verb on a node, with the call's arguments and more. Without a node, the flags select the nodes, and the line
+// is empty if that selection is lost.
 func (c Call) line(verb, node string, more ...string) string {
+	if node == "" && c.LostSelection {
+		return ""
+	}
 	words := []string{verb}
 	if c.Ref != "" {
 		words = append(words, c.Ref)
@@ -98,7 +117,7 @@ func (c Call) line(verb, node string, more ...string) string {
 
 // Locally ends a sentence with how to repeat the call on this machine, without ssh.
 func (c Call) Locally() string {
-	if !c.Repeats {
+	if !c.Repeats || c.LostSelection {
 		return "add --local"
 	}
 	return "run:\n  " + c.without("all", "retry-failed").line(c.Verb, "", "--local")
@@ -108,7 +127,7 @@ func (c Call) Locally() string {
 func (c Call) ApplyPlan(file string) string {
 	c = c.only(slices.Concat(loginFlags, []string{"skip-offline"})...)
 	c.Ref, c.Flags = "", slices.Insert(c.Flags, 0, Flag{Name: "plan", Words: []string{"--plan", file}})
-	return c.line("apply", "")
+	return c.selecting("apply")
 }
 
 // command makes a command for a case. Its line is empty if it would not do what it says.

@@ -9,12 +9,12 @@ func (c Call) PlanWithBuild(nodes []string) string {
 	}
 	c = c.without("build", "no-build")
 	switch {
-	case len(c.only("on", "all", "local", "combined").Flags) > 0:
+	case len(c.only("on", "all", "local", "combined").Flags) > 0 && !c.LostSelection:
 		return c.line("plan", "", "--build")
 	case len(nodes) == 1:
 		return c.line("plan", nodes[0], "--build")
 	}
-	return c.line("plan", "", "--on", strings.Join(nodes, ","), "--build")
+	return c.selecting("plan", "--on", strings.Join(nodes, ","), "--build")
 }
 
 // Exec is the beginning of a command that runs a program on a node's host; empty if there is none.

@@ -63,15 +63,23 @@ func (c Call) ForHeldBack(node string, hold rollout.Hold) Advice {
 	return a.keeping(c.Variables)
 }
 
-// ForLastReplica returns the next step and the command for a replica that a rollback has spared. generation is its target; 0 if unknown.
-func (c Call) ForLastReplica(node string, generation int) Advice {
+// Part is what one command rolls back on a node.
+type Part struct {
+	// Selector is empty for the node's name. Chosen is 0 if the call's own flags lead to the target.
+	Selector string
+	Chosen   int
+}
+
+// ForLastReplica returns the next step and the commands for a replica that a rollback has spared.
+func (c Call) ForLastReplica(node string, parts ...Part) Advice {
 	a := Advice{Next: "The rollback has not cured its partner, and a restart could take this replica down too. " +
 		"Repair the partner, then run again. To roll it back anyway, select it by name."}
 	c.Retries = false
-	if generation > 0 {
-		c = c.without("run")
+	purpose := "roll back anyway"
+	for _, part := range parts {
+		a.add(Case{Node: node, Call: c, Selector: part.Selector, Chosen: part.Chosen}, func(c Case) report.Command { return c.repeat(purpose) })
+		purpose = "then"
 	}
-	a.add(Case{Node: node, Call: c, Chosen: generation}, func(c Case) report.Command { return c.repeat("roll back anyway") })
 	return a.keeping(c.Variables)
 }
 

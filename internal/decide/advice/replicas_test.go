@@ -36,10 +36,13 @@ func TestAdviceForAHeldBackNode(t *testing.T) {
 		{"lockstep", call("apply"), by(rollout.Replica{Changing: true}), []string{"smaller batch", "commands: anyway."}},
 		{"each waits for the other", call("apply", all), by(down, "db2"), []string{"apply db2; apply --all; apply --all --max-unavailable db=2"}},
 		{"a plan suggests deploys", call("plan", all, Flag{"diff", []string{"--diff"}}), by(down, "db2"), []string{"apply db2; apply --all;", "!--diff", "!plan"}},
+		{"a selection from standard input", call("apply", all).WithLostSelection(), by(down), []string{"apply db1", "!apply --", "!anyway."}},
 		{"a call that can't be repeated", savedPlan, by(down, "db2"), []string{"Deploy db2 first", "--max-unavailable db=2", "commands: ."}},
 	} {
 		expect(t, tt.name, tt.call.ForHeldBack("db1", tt.hold), tt.parts)
 	}
 	undo := call("rollback", all, Flag{"run", []string{"--run=x"}})
-	expect(t, "a spared replica", undo.ForLastReplica("db1", 7), []string{"commands: roll back anyway.\nrollback db1 --to 7"})
+	expect(t, "a spared replica", undo.ForLastReplica("db1", Part{}), []string{"commands: roll back anyway.\nrollback db1 --run=x"})
+	parts := []Part{{Chosen: 7}, {Selector: "db1.app", Chosen: 3}}
+	expect(t, "with a profile", call("rollback", all).ForLastReplica("db1", parts...), []string{"rollback db1 --to 7; rollback db1.app --to 3"})
 }

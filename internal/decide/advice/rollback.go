@@ -86,7 +86,7 @@ func (c Call) UndoRun(name string, rebooted bool, losses ...danger.Danger) strin
 	} else if given := c.only("reboot").Flags; len(given) > 0 && given[0].Words[0] != "--reboot" {
 		more = append(more, given[0].Words...) // never or needed; the map may say always
 	}
-	return c.only(slices.Concat(loginFlags, []string{"no-steps", "no-secrets", "report"})...).line("rollback", "", more...)
+	return c.only(slices.Concat(loginFlags, []string{"no-steps", "no-secrets", "report"})...).selecting("rollback", more...)
 }
 
 // WithoutMap are the verbs that can work on a --target-host without a flake.

@@ -10,7 +10,7 @@ import (
 // GoOnWithout is the command that repeats a deploy without the nodes that have stopped it; empty if there is none.
 func (c Call) GoOnWithout(nodes []string) []report.Command {
 	selectsByLostReport := c.InCI && len(c.only("retry-failed").Flags) > 0
-	if !c.Repeats || c.Caller != "" || selectsByLostReport {
+	if !c.Repeats || c.Caller != "" || selectsByLostReport || c.LostSelection {
 		return nil
 	}
 	return []report.Command{{Purpose: "go on without it", Line: c.line(c.Verb, "", "--exclude", strings.Join(nodes, ","))}}

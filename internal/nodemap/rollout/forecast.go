@@ -31,6 +31,8 @@ type Expected struct {
 	Awaits    []string
 	Effect    Effect
 	NeedsRoom bool
+	// Revives says that it starts failed units again, which may repair a host that is up to date.
+	Revives bool
 	// Failure is its verdict if it would fail before any change. IsUnbuilt says that it fails even if its turn never comes.
 	Failure   string
 	IsUnbuilt bool
@@ -142,6 +144,11 @@ func newPlay(f Forecast) *play {
 		r.IsPending = byName[r.Name] != nil
 		if r.IsPending {
 			byName[r.Name].replica = r
+		}
+	}
+	if f.Policy.Chosen() != Lockstep {
+		for _, p := range g.players {
+			p.awaits = StillAwaited(f.Budget, p, (*player).name, g.order.awaits, g.Replicas)
 		}
 	}
 	return g
@@ -268,7 +275,7 @@ func (g *play) holdBack(p *player, reason string, obstacles Obstacles, stuck []*
 	named := func(name string) *player {
 		return g.players[slices.IndexFunc(g.players, func(other *player) bool { return other.Name == name })]
 	}
-	hold := g.Budget.Hold(obstacles, lists.Map(stuck, (*player).name), g.Replicas, func(name string) bool { return named(name).NeedsRoom })
+	hold := g.Budget.Hold(obstacles, lists.Map(stuck, (*player).name), g.Replicas, func(name string) bool { return named(name).NeedsRoom || named(name).Revives })
 	p.Fate = Fate{Turn: Turn{Never: reason}, IsHeld: true, Hold: &hold}
 	for _, name := range hold.Repairs {
 		named(name).Hold = &hold
@@ -306,7 +313,7 @@ func (g *play) end(p *player) {
 	p.hasEnded = true
 	g.endedStep = max(g.endedStep, p.Step)
 	if r := p.replica; r != nil {
-		if r.Changing {
+		if r.Changing || (p.Revives && p.verdict() == "") {
 			r.Reading = Reading{}
 		}
 		r.Changing, r.IsPending = false, false

@@ -1,8 +1,6 @@
 package rollout
 
 import (
-	"slices"
-
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
@@ -43,10 +41,7 @@ func (all Obstacles) Needed() Budget {
 
 // BatchObstacles returns the obstacles of all the named nodes, if they change their hosts together.
 func (b Budget) BatchObstacles(batch []string, replicas []Replica) (all Obstacles) {
-	replicas = slices.Clone(replicas)
-	for i, r := range replicas {
-		replicas[i].Changing = slices.Contains(batch, r.Name)
-	}
+	replicas = changingTogether(batch, replicas)
 	for _, name := range batch {
 		all = append(all, b.Obstacles(name, replicas)...)
 	}

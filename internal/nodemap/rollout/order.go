@@ -3,6 +3,8 @@ package rollout
 import (
 	"fmt"
 	"slices"
+
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 )
 
 // This file has the rules for whose turn it is. The scheduler applies them to real hosts, and [Forecast] to a plan.
@@ -93,9 +95,27 @@ func (b Budget) yields(name string, replicas []Replica) bool {
 		return false
 	}
 	goesFirst := func(r Replica) bool {
-		return r.IsPending && !r.Changing && r.urgency() > node.urgency() && !slices.Contains(r.Awaits, name)
+		awaitsNode := slices.Contains(r.Awaits, name) && !r.overtakes(node)
+		return r.IsPending && !r.Changing && r.urgency() > node.urgency() && !awaitsNode
 	}
 	return slices.ContainsFunc(b.binding(node, replicas), func(tag string) bool { return slices.ContainsFunc(withTag(replicas, tag), goesFirst) })
+}
+
+// overtakes reports whether a replica goes before a partner in a rollback, even if it depends on that one. Otherwise the
+// partner would be restarted while it may be the only one that serves.
+func (r Replica) overtakes(partner Replica) bool {
+	return r.InRollback && r.State == Down && !r.FailsOnlyChecks && partner.mayServe()
+}
+
+// StillAwaited returns the dependencies of a node without the partners that it overtakes, and without those that wait for them.
+func StillAwaited[N any](b Budget, n N, name func(N) string, awaits func(N) []N, replicas []Replica) []N {
+	node, _ := find(replicas, name(n))
+	tags := b.binding(node, replicas)
+	isOvertaken := func(other N) bool {
+		partner, _ := find(replicas, name(other))
+		return len(lists.Intersect(partner.Tags, tags)) > 0 && node.overtakes(partner)
+	}
+	return lists.Filter(awaits(n), func(other N) bool { return !isOvertaken(other) && !slices.ContainsFunc(awaits(other), isOvertaken) })
 }
 
 // urgency is higher for a host that is more certainly broken. A health check may be looking at the whole cluster.

@@ -24,7 +24,7 @@ func TestWhoYields(t *testing.T) {
 		{"but not the other way round", "a@db:failed b@db:sick+pending c@db", false, false},
 		{"nor to another check", "a@db:sick b@db:sick+pending c@db", false, false},
 		{"the other has had its turn", "a@db:sick b@db:failed c@db", false, false},
-		{"it depends on this one", "a@db:sick b@db:failed+pending+awaits c@db", false, false},
+		{"it depends on this one", "a@db:sick b@db:failed+pending+awaits c@db", false, true},
 		{"it has another tag", "a@db:sick b@web:failed+pending c@db d@db", false, false},
 		{"the limit allows all", "a@db:sick b@db:failed+pending", false, false},
 		{"a healthy one", "a@db b@db:sick+pending c@db", false, true},
@@ -61,6 +61,12 @@ func TestRisk(t *testing.T) {
 		{"a third fails a check that passes here", "db=1", "a@db b@db:failed+back c@db:sick", "db.service", spared},
 		{"both fail that check", "db=1", "a@db:sick b@db:failed+back c@db:sick", "db.service", goes},
 		{"a third is rolling back", "db=2", "a@db b@db:failed+back c@db:changing", "db.service", waits},
+		{"the partner is starting", "db=2", "a@db b@db:failed+starting+pending c@db:unread+silent", "db.service", waits},
+		{"the partner is rolling back", "db=2", "a@db b@db:failed+changing c@db:unread+silent", "db.service", waits},
+		{"a reading has met its switch", "db=2", "a@db b@db:busy+changing c@db:unread+silent", "db.service", waits},
+		{"its failed unit keeps running here", "db=2", "a@db b@db:failed+changing c@db:unread+silent", "web.service", goes},
+		{"a third can stand in meanwhile", "db=2", "a@db b@db:failed+changing c@db", "db.service", goes},
+		{"a healthy partner is rolling back", "db=2", "a@db b@db:changing c@db:unread+silent", "db.service", goes},
 		{"another tag", "db=1,web=1", "a@db b@web:failed+back c@web", "db.service", goes},
 	} {
 		b, restarts := budgetOf(t, tt.budget), func(unit string) bool { return unit == tt.restarts }
@@ -70,6 +76,31 @@ func TestRisk(t *testing.T) {
 		}
 		if got != tt.want || b.Risk("a", replicasOf(tt.replicas), restarts) != nil {
 			t.Errorf("%s: expected %s, got %s", tt.name, tt.want, got)
+		}
+	}
+}
+
+// In each row b depends on a, on app, which depends on a, and on dns.
+func TestWhatARollbackStillAwaits(t *testing.T) {
+	awaits := func(name string) []string { return map[string][]string{"b": {"a", "app", "dns"}, "app": {"a"}}[name] }
+	const all = "a app dns"
+	for _, tt := range []struct{ name, replicas, want string }{
+		{"a broken replica", "a@db b@db:failed", "dns"},
+		{"its partner fails only a check", "a@db:sick b@db:failed", "dns"},
+		{"a check may need the partner's rollback", "a@db b@db:sick", all},
+		{"both are broken", "a@db:failed b@db:failed", all},
+		{"both are healthy", "a@db b@db", all},
+		{"they share no tag", "a@web c@web b@db:failed d@db", all},
+		{"the limit allows all", "a@eu b@eu:failed", all},
+	} {
+		still := func(replicas []Replica) string {
+			return strings.Join(StillAwaited(budgetOf(t, "db=1,web=1,eu=2"), "b", func(name string) string { return name }, awaits, replicas), " ")
+		}
+		if got := still(inRollback(replicasOf(tt.replicas))); got != tt.want {
+			t.Errorf("%s: got %s", tt.name, got)
+		}
+		if got := still(replicasOf(tt.replicas)); got != all {
+			t.Errorf("%s, in a deploy: got %s", tt.name, got)
 		}
 	}
 }

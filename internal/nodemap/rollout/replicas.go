@@ -55,6 +55,8 @@ type Replica struct {
 	InRollback bool
 	// IsPending says that it is a node of the run, and that its deploy is still to come. Changing says that this run is changing its host.
 	IsPending, Changing bool
+	// IsStarting says that its turn has begun, and that its first change is still to come.
+	IsStarting bool
 	// IsHarmed says that a deploy of this run has failed on its host, and not just by a fault that the host had before.
 	IsHarmed bool
 	Reading
@@ -151,10 +153,7 @@ func (b Budget) BlindSpots(name string, replicas []Replica) (warnings []string) 
 
 // RefuseBatch says why the named nodes can't change their hosts in lockstep; empty if they can.
 func (b Budget) RefuseBatch(batch []string, replicas []Replica) string {
-	replicas = slices.Clone(replicas)
-	for i, r := range replicas {
-		replicas[i].Changing = slices.Contains(batch, r.Name)
-	}
+	replicas = changingTogether(batch, replicas)
 	for _, tag := range b.Tags() {
 		group := withTag(replicas, tag)
 		allowed := b[tag].Of(len(group))
@@ -170,6 +169,14 @@ func (b Budget) RefuseBatch(batch []string, replicas []Replica) string {
 		}
 	}
 	return ""
+}
+
+// changingTogether returns the replicas as they are while the run changes those of a batch, and no others.
+func changingTogether(batch []string, replicas []Replica) []Replica {
+	return lists.Map(replicas, func(r Replica) Replica {
+		r.Changing = slices.Contains(batch, r.Name)
+		return r
+	})
 }
 
 // AwaitsUs reports whether this run is changing one of the nodes in the way.

@@ -30,6 +30,7 @@ func replicasOf(text string) (all []Replica) {
 		parts := strings.Split(node, "@")
 		r := Replica{Name: parts[0], Tags: parts[1:], Changing: state == "changing", IsHarmed: has("harmed"), IsPending: has("pending")}
 		r.Reading = Reading{State: states[state], Cause: state, IsSilent: has("silent"), FailsOnlyChecks: state == "sick", IsRolledBack: has("back")}
+		r.IsStarting, r.Changing = has("starting"), r.Changing || has("changing")
 		if state == "failed" {
 			r.FailedUnits = []string{"db.service"}
 		}

@@ -15,6 +15,8 @@ type Risk struct {
 	Units        []string
 	// MayPass says that the run is changing another replica with the tag, which may be healthy afterwards.
 	MayPass bool
+	// IsEarly says that the partner's rollback is under way, so that its units may yet recover. Then MayPass is true as well.
+	IsEarly bool
 }
 
 func (r Risk) String() string {
@@ -29,6 +31,12 @@ func (b Budget) Risk(name string, replicas []Replica, restarts func(unit string)
 		return nil
 	}
 	canStandIn := func(r Replica) bool { return !r.Changing && r.mayServe() && r.urgency() <= node.urgency() }
+	// A reading that has met our own switch shows no units.
+	isBeingRepaired := func(r Replica) bool {
+		isBroken := slices.ContainsFunc(r.FailedUnits, restarts) || (r.Changing && r.State == Busy)
+		return (r.IsStarting || r.Changing) && isBroken
+	}
+	var early *Risk
 	for _, tag := range b.binding(node, replicas) {
 		others := lists.Filter(withTag(replicas, tag), func(r Replica) bool { return r.Name != name })
 		if slices.ContainsFunc(others, canStandIn) {
@@ -37,12 +45,15 @@ func (b Budget) Risk(name string, replicas []Replica, restarts func(unit string)
 		for _, partner := range others {
 			hasRolledBack := partner.IsRolledBack && !partner.IsPending && !partner.Changing
 			if units := lists.Filter(partner.FailedUnits, restarts); hasRolledBack && len(units) > 0 {
-				mayPass := slices.ContainsFunc(others, func(r Replica) bool { return r.Changing })
+				mayPass := slices.ContainsFunc(others, func(r Replica) bool { return r.Changing || isBeingRepaired(r) })
 				return &Risk{Tag: tag, Partner: partner.Name, Units: units, MayPass: mayPass}
+			}
+			if isBeingRepaired(partner) {
+				early = &Risk{Tag: tag, Partner: partner.Name, MayPass: true, IsEarly: true}
 			}
 		}
 	}
-	return nil
+	return early
 }
 
 // mayServe reports whether a host has answered, and shows no fault of its own. A health check may fail because of another host.

@@ -23,6 +23,8 @@ type Machine struct {
 	// OS is empty for NixOS. NonRoot says that logins are not root's.
 	OS      string
 	NonRoot bool
+	// ListedUnits are the active units that a comparison of systems finds. If it is nil, they can't be listed.
+	ListedUnits []string
 	// StoppedUnits are the wanted services that somebody has stopped.
 	StoppedUnits []string
 	// Nodes are the nodes that lead here.

@@ -3,6 +3,7 @@ package hosttest
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -293,6 +294,10 @@ func (m *Node) understand(script remotetest.Script, f *factLines, status *int, o
 	case ActivateScripts + "dismiss.sh":
 		return "dismiss", func() {} // no unit waits here
 	case "deploy/storefiles/storefiles.sh": // it has no files to compare
+		if m.ListedUnits != nil && strings.HasPrefix(vars["calls"], "units ") {
+			listing := "unit " + strings.Join(m.ListedUnits, " loaded active running\nunit ") + " loaded active running\nend\n"
+			return "survey", func() { f.WriteString("cat\n" + base64.StdEncoding.EncodeToString([]byte(listing))) }
+		}
 		return "survey", func() { *status = 127 }
 	case "verdict/diagnosis/journal.sh":
 		return "journal", func() {
