@@ -224,6 +224,11 @@ func (g *play) playLockstep(waiting []*player) {
 			g.end(p)
 		}
 		going := lists.Filter(group, func(p *player) bool { return !p.hasEnded })
+		for _, p := range going {
+			if p.Revives && p.Effect == NoEffect && p.replica != nil { // it has no other phase, so it is done before the batch is admitted
+				p.replica.Reading = Reading{}
+			}
+		}
 		batch := lists.Filter(going, func(p *player) bool { return p.NeedsRoom })
 		names := lists.Map(batch, (*player).name)
 		if refusal := g.Budget.RefuseBatch(names, g.Replicas); refusal != "" && g.stopped == "" {
