@@ -187,7 +187,7 @@ func (f *mapFlags) addLogin() {
 	f.passwords.add(f.set)
 	limitVar(f.set, &f.login.SSH.WaitForHost, "wait-for-host", 0, 0, "how long to wait for a host that is still starting to accept the first login (default: don't wait)")
 	f.set.BoolVar(&f.login.RequirePins, "require-pins", false, "don't contact nodes whose host key isn't pinned, or whose pin an ssh setting weakens")
-	f.set.BoolVar(&f.skipOffline, "skip-offline", false, "skip unreachable hosts, as if all nodes were optional; with =false, skip none")
+	f.set.BoolVar(&f.skipOffline, "skip-offline", false, "skip unreachable hosts, even required ones; with =false, skip none")
 }
 
 // addReplace adds the flag of the verbs that refuse another node's machine.

@@ -24,7 +24,7 @@ func (f *Fleet) foreseeOrder(ctx context.Context, tasks []*task, all []report.Pl
 	}
 	counted := slices.DeleteFunc(slices.Clone(tasks), (*task).leftOut)
 	forecast := rollout.Forecast{
-		Policy: f.Rollout, IsRollback: !f.policy().WaitsForOtherNodes,
+		Policy: f.Rollout, GoesOnAfterFailures: !f.policy().WaitsForOtherNodes,
 		Nodes: lists.Map(counted, func(t *task) rollout.Expected { return expected(t, all[t.position]) }),
 		FailsAsCanary: func(n rollout.Expected, place int) bool {
 			return f.failsAsCanary(n.Name, place, verdict.Verdict(n.Failure))

@@ -16,8 +16,8 @@ type Forecast struct {
 	// Nodes are those that the rollout counts, in their order.
 	Nodes    []Expected
 	Replicas []Replica
-	// IsRollback says that a failure holds back no node which depends on it.
-	IsRollback bool
+	// GoesOnAfterFailures says that a failure holds back no node which depends on it, as in a rollback.
+	GoesOnAfterFailures bool
 	// Stop names the stop rule that these failures break, if any.
 	Stop func([]Ended) string
 	// FailsAsCanary reports whether the failure of a canary at this place stops the rollout.
@@ -186,7 +186,7 @@ func (g *play) playTurns(waiting []*player) (postponed []*player) {
 			g.endNext()
 		}
 		candidates := waiting
-		if g.IsRollback {
+		if g.GoesOnAfterFailures {
 			candidates = BrokenFirst(waiting, (*player).name, g.Replicas)
 		}
 		next, held := g.order.Choose(candidates, func(i int, mayYield bool) Standing { return g.standing(candidates[i], mayYield) })
@@ -266,7 +266,7 @@ func (g *play) checkGates(p *player) {
 		return
 	}
 	p.Never = g.stopped
-	if p.Never != "" || g.IsRollback {
+	if p.Never != "" || g.GoesOnAfterFailures {
 		return
 	}
 	if i := slices.IndexFunc(p.awaits, func(other *player) bool { return other.verdict() != "" }); i >= 0 {
