@@ -25,9 +25,8 @@ wait_to_begin() {
 # say_crashed: prints as failed the services that the activation has started, and that have crashed since.
 say_crashed() {
     local unit
-    read_text "$dir/started"
-    # shellcheck disable=SC2086 # one word for each service
-    for unit in $(crashed $file_text); do say failed "$unit"; done
+    # shellcheck disable=SC2046 # one word for each service
+    for unit in $(crashed $(cat "$dir/started")); do say failed "$unit"; done
 }
 
 # keep_observation: records the host at the end of the run, while the lock is still held. A later probe could show what another

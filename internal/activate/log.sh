@@ -95,7 +95,7 @@ send_result() {
         service-result) [ "$value" = success ] || timeout 10 systemctl reset-failed "$unit" </dev/null 2>/dev/null ;;
         esac
     done <"$dir/$name.result"
-    [ -s "$dir/$name.why" ] && read_text "$dir/$name.why" && printf '%s\n' "$file_text"
+    [ -s "$dir/$name.why" ] && cat "$dir/$name.why"
     [ -e "$dir/$name.jobs" ] && cat "$dir/$name.jobs"
     [ -e "$dir/$name.locked" ] && say locked "$(cat "$dir/$name.locked")"
     [ -e "$dir/$name.unloaded" ] && say unloaded yes

@@ -14,16 +14,13 @@ list_failed() {
             -e '/ SubState=auto-restart/{/ Result=/s/ .*/ - failed/p;}' -e '/^[^ ]*[.]timer .*SubState=running/s/ .*/ - active/p' | choose_failed)
         return 0
     fi
-    { listed=$(exec timeout 30 systemctl --state=failed,auto-restart,running --plain --no-legend --no-pager --full list-units); } 2>/dev/null || {
+    { listed=$(timeout 30 systemctl --state=failed,auto-restart,running --plain --no-legend --no-pager --full list-units); } 2>/dev/null || {
         # The second call is for the message alone: in the list it would pass for units.
         listed=$(timeout 30 systemctl --state=failed --no-legend --no-pager list-units 2>&1 >/dev/null)
         failed_list=${listed:-systemctl gave no answer within 30 s}
         return 1
     }
-    case $listed in
-    *failed* | *activating* | *.timer*) failed_list=$(printf '%s\n' "$listed" | choose_failed) ;;
-    *) failed_list=$(choose_failed </dev/null) ;; # it would choose none of these units
-    esac
+    failed_list=$(printf '%s\n' "$listed" | choose_failed)
     return 0
 }
 

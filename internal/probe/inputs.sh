@@ -1,5 +1,5 @@
 # Reads the values of the secrets and files that services name. The deployer says which those are, and judges what has changed.
-# uses: say.sh systems.sh util/redact/declared.sh
+# uses: systems.sh util/redact/declared.sh
 # global: watch_list - the deployer's list: a line "system TOPLEVEL", and then "UNIT KIND PATH [SETTINGS]" for each host.Watched
 # global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each value that an input has had during that start of its
 #   service, and "before PATH VALUE" for each secret at the last switch. It has digests, so only root may read it.
@@ -89,9 +89,8 @@ with_inputs() {
         -v current=/run/current-system/ -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$find_declared$read_values$1" </dev/null 2>/dev/null
 }
 
-# missing_secrets: prints those that the running system declares for sops-nix or agenix, and lacks. It needs a subshell.
+# missing_secrets: prints those that the running system declares for sops-nix or agenix, and lacks.
 missing_secrets() {
-    local path IFS="$newline"
-    set -f
-    for path in $(with_declared 'BEGIN { find_declared(); for (path in secrets) print path }'); do [ -e "$path" ] || printf '%s\n' "$path"; done
+    local path
+    with_declared 'BEGIN { find_declared(); for (path in secrets) print path }' | while read -r path; do [ -e "$path" ] || printf '%s\n' "$path"; done
 }

@@ -2,16 +2,12 @@
 # uses: root.sh
 # global: in_store - an awk function
 # global: installer_facts - set by read_installer
-# global: installer_question - what those facts answer, if the answer can't change
-installer_question=
 
 # in_store is an awk function that says whether a path leads to a file below $STORE. A system that nobody trusts yet can name any
-# file or device. The shell can resolve a folder by itself, so only a link to a file costs a second process.
+# file or device.
 # shellcheck disable=SC2016 # awk starts the shell that expands these
 in_store='function in_store(path) {
-    return path ~ /^\/[^\047]*$/ && !system("f=\047" path "\047; " \
-        "if test -L \"$f\"; then f=$(readlink -f \"$f\"); else cd -P \"${f%/*}/\" 2>/dev/null && f=$PWD/${f##*/}; fi && " \
-        "test -f \"$f\" && test \"${f#\"$STORE\"/}\" != \"$f\"")
+    return path ~ /^\/[^\047]*$/ && !system("f=$(readlink -f \047" path "\047) && test -f \"$f\" && test \"${f#\"$STORE\"/}\" != \"$f\"")
 }'
 
 # installed_loaders TOPLEVEL: prints where a system installs its boot loader, as a line READER|FOLDER|ENTRIES for
@@ -29,11 +25,8 @@ installed_loaders() {
     [ -z "$installer_facts" ] || printf '%s\n' "$installer_facts"
 }
 
-# read_installer TOPLEVEL [settings]: sets $installer_facts to what installed_loaders prints. Files in the store don't change, so the
-# same question twice in a row reads them only once.
+# read_installer TOPLEVEL [settings]: sets $installer_facts to what installed_loaders prints.
 read_installer() {
-    [ "$installer_question" != "$root|$*" ] || [ -z "$installer_facts" ] || return 0
-    case $1 in /nix/store/*) installer_question="$root|$*" ;; *) installer_question= ;; esac
     installer_facts=$(SETTINGS=${2:-} ROOT=$root STORE=$root${1%/*} SWITCH=$1/bin/switch-to-configuration LC_ALL=C \
         exec awk "$in_store$follow_installer" 2>/dev/null)
 }

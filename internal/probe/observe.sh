@@ -16,7 +16,7 @@ observe() {
     if [ "$1" = "$current" ]; then
         say valid yes
     elif [ -e "$1" ]; then
-        if is_valid "$1" || { bypass_broken_nix && is_valid "$1"; }; then say valid yes; fi &
+        (is_valid "$1" || { bypass_broken_nix && is_valid "$1"; }) && say valid yes &
     fi
     failures &
     switches &

@@ -1,6 +1,5 @@
 # Prints facts for the deployer, each as a line "NAME VALUE".
 # global: newline
-# global: file_text - set by read_text
 
 newline='
 '
@@ -19,11 +18,4 @@ first_line() {
     [ -r "$1" ] || return 1
     IFS= read -r line <"$1" || :
     [ -n "$line" ] && say "$2" "$line"
-}
-
-# read_text FILE: sets $file_text to the lines of a short file, without a process.
-read_text() {
-    local line separator=''
-    file_text=
-    while IFS= read -r line || [ -n "$line" ]; do file_text=$file_text$separator$line separator=$newline; done <"$1"
 }

@@ -31,8 +31,8 @@ named_by_switch() {
     sed -nE -e '/^warning: the following units failed: /{s///;s/,/ /g;p;}' -e 's/^Failed to (re)?start ([^ :]+).*/\2/p' "$1"
 }
 
-# stopped_by_switch: reads the log of a switch, and prints the services that it has stopped before the activation. It needs a subshell.
-stopped_by_switch() { exec awk -F ', ' 'sub(/^stopping the following units: /, "") { for (i = 1; i <= NF; i++) if ($i ~ /[.]service$/) print $i }'; }
+# stopped_by_switch: reads the log of a switch, and prints the services that it has stopped before the activation.
+stopped_by_switch() { awk -F ', ' 'sub(/^stopping the following units: /, "") { for (i = 1; i <= NF; i++) if ($i ~ /[.]service$/) print $i }'; }
 
 # say_new_runs FILE: describes the units that were active in the file's lines of unit_states, and that are now with another start.
 say_new_runs() {

@@ -4,7 +4,6 @@
 # optional: still_starting - set by secondstart.sh
 # optional: journal_is_quiet - set by read_lives
 # optional: log - the file with the switch's output
-# global: needy - set by find_needy
 
 # unit_states WHICH: prints the units that systemd has loaded, one a line: a name and KEY=VALUE pairs, without empty
 # ones. Fails with the reason when systemd doesn't list them.
@@ -15,7 +14,7 @@
 #   changed   also what an activation may have touched since the note of baseline, see choose_units
 #   all       each unit
 unit_states() {
-    local note systems chosen listed names described
+    local note systems chosen listed names described needy unit
     note=/dev/null systems=
     if [ "$1" = changed ] && [ -r "$baseline_note" ]; then
         note=$baseline_note
@@ -50,24 +49,17 @@ END
         printf '%s\n' "${described:-systemctl gave no answer within 60 s}"
         return 1
     }
-    find_needy "$described" "$names"
+    # What needs a service that was away for a moment can fail because of that.
+    needy=
+    [ -z "$described" ] || for unit in $(printf '%s\n' "$described" | sed -nE 's/^(Wanted|Required|Bound|Upheld)By=(.*[.]service.*)/\2/p'); do
+        case " $names $needy " in *" $unit "*) continue ;; esac
+        case $unit in *.service) needy="$needy $unit" ;; esac
+    done
     # shellcheck disable=SC2086 # a list of names
     [ -z "$needy" ] || described="$described$newline$newline$(describe_states $needy)"
     # An empty line separates two units that systemctl shows.
     printf '%s\n%s' "$chosen" "${described:+$described$newline}" | sed -E -e 1d -e 's/^=//;t' -e '/./{H;$!d;}' -e 'x;s/\n/ /g;s/$/ /' \
         -e 's/^(.*) Id=([^ ]+) /\2\1 /' -e ':a' -e 's/ [A-Za-z]+=(0|no|none|success)? / /;ta' -e '/ LoadState=not-found /d' -e 's/ $//'
-}
-
-# find_needy DESCRIBED NAMES: sets $needy to the other services that need one of the described units. What needs a service that was
-# away for a moment can fail because of that.
-find_needy() {
-    local word property=''
-    needy=
-    for word in $1; do
-        case $word in *=*) property=${word%%=*} word=${word#*=} ;; esac # a list goes on in the next word
-        case $property=$word in WantedBy=*.service | RequiredBy=*.service | BoundBy=*.service | UpheldBy=*.service) ;; *) continue ;; esac
-        case " $2 $needy " in *" $word "*) ;; *) needy="$needy $word" ;; esac
-    done
 }
 
 list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full list-units; }
@@ -81,20 +73,20 @@ stirred() {
     [ "${journal_is_quiet:-}" = yes ] || logged_units 1 "$restart_message" "$reload_message"
 }
 
-# describe_states UNIT...: what unit_states says of these units, as systemctl prints it. It needs a subshell.
+# describe_states UNIT...: what unit_states says of these units, as systemctl prints it.
 describe_states() {
-    exec_describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,Triggers,\
+    describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,Triggers,\
 ConditionResult,ConditionTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,\
 StateChangeTimestampMonotonic,Type,NotifyAccess,Result,\
 NRestarts,RestartUSec,RestartUSecNext,Transient,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
 }
 
-# exec_describe PROPERTIES UNIT...: prints these properties of the units, if there are any. It becomes systemctl, so it needs a subshell.
-exec_describe() {
+# describe PROPERTIES UNIT...: prints these properties of the units, if there are any.
+describe() {
     local properties
     properties=$1
     shift
-    [ $# = 0 ] || exec timeout 60 systemctl --all --property="$properties" show -- "$@" 2>&1
+    [ $# = 0 ] || timeout 60 systemctl --all --property="$properties" show -- "$@" 2>&1
 }
 
 # choose_units is an awk program. It prints the names of the units to describe on one line, and a line for each of the
@@ -222,5 +214,5 @@ has_noted_states() {
 # link that systemd keeps while a unit runs, which costs no process.
 has_ended() {
     [ ! -L "/run/systemd/units/invocation:$1" ] || return 1
-    case $(exec timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in inactive | failed) ;; *) return 1 ;; esac
+    case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in inactive | failed) ;; *) return 1 ;; esac
 }

@@ -18,7 +18,7 @@ note_services() {
 started_before() {
     local time="$1"
     shift
-    exec_describe Id,ActiveState,InactiveExitTimestampMonotonic "$@" | TIME=$time awk "$read_properties"'
+    describe Id,ActiveState,InactiveExitTimestampMonotonic "$@" | TIME=$time awk "$read_properties"'
         is["ActiveState"] ~ /^(activ|re)/ && is["InactiveExitTimestampMonotonic"] + 0 < ENVIRON["TIME"] + 0 { print is["Id"] }'
 }
 

@@ -28,8 +28,8 @@ run_switch() {
     return $switch_status
 }
 
-# switch_output: prints what the last switch has logged. It becomes tail, so it belongs at the start of a pipeline.
-switch_output() { exec tail -c "+$((log_start + 1))" "$log"; }
+# switch_output: prints what the last switch has logged.
+switch_output() { tail -c "+$((log_start + 1))" "$log"; }
 
 # switch_said TEXT: whether one of its lines begins with TEXT.
 switch_said() { switch_output | grep -q "^$1"; }

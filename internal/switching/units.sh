@@ -1,7 +1,7 @@
 # Activates a system, for a deploy and for a rollback, and repairs what switch-to-configuration leaves undone.
 #
 # uses: early.sh lists.sh switch.sh
-# uses: probe/jobs.sh probe/inputs.sh probe/noteinputs.sh probe/steady.sh probe/systems.sh probe/units.sh probe/notes.sh probe/say.sh
+# uses: probe/jobs.sh probe/inputs.sh probe/noteinputs.sh probe/steady.sh probe/systems.sh probe/units.sh probe/notes.sh
 # input: dir name toplevel - the deploy's folder, the run, and the system
 # global: link_before - what current_link printed before the last switch
 # global: progressed - yes once a switch of this run may have changed the host
@@ -24,12 +24,10 @@ activate_system() {
     amend_inputs "$at" 9>&-
     loaded=$(exec timeout 10 systemctl -P UnitsLoadTimestampMonotonic show 2>/dev/null)
     if reload_was_refused "$began" "$loaded"; then plan_unloaded_units; else restart_early_starters "$began" "$loaded" 9>&-; fi
-    read_text "$dir/sockets"
-    restart_moved_sockets "$file_text" "$began" 9>&-
+    restart_moved_sockets "$(cat "$dir/sockets")" "$began" 9>&-
     return "$switch_status"
 }
 
-# note_sockets: call it in the background.
 note_sockets() { active_sockets >"$dir/sockets"; }
 
 # current_link: identifies the link to the running system. Each activation makes a new one.
@@ -72,8 +70,7 @@ plan_unloaded_units() {
     printf 'deploy-ssh: systemd refused to load the new units; the next switch starts them and restarts these: %s\n' "$(tr '\n' ' ' </run/nixos/restart-list)"
 }
 
-# active_sockets: becomes systemctl, so it needs a subshell.
-active_sockets() { exec timeout 30 systemctl --plain --no-legend --no-pager --full --show-types list-sockets 2>/dev/null; }
+active_sockets() { timeout 30 systemctl --plain --no-legend --no-pager --full --show-types list-sockets 2>/dev/null; }
 
 # socket_addresses LIST: prints a line "ADDRESS TYPE UNIT" for each address in a list of active_sockets. What a socket triggers is
 # left out, because that changes with each connection.
