@@ -111,8 +111,8 @@ func (f *Fleet) newLedger(tasks []*task) *ledger {
 			rep.deployID = t.ID
 			rep.isSelected, rep.isPending = true, true
 			if l.inRollback && f.hasFoundDead(rep.node.Name) { // each try takes a whole timeout
-				rep.reading, rep.readAt = withoutAnswer(verdict.Decision{Verdict: verdict.Unreachable}, rep.reading), time.Now()
-				rep.reading.IsSilent = true
+				rep.reading = rollout.Reading{State: rollout.Unread, Cause: silence, IsSilent: true}
+				rep.readAt = time.Now()
 			}
 		}
 	}
@@ -247,7 +247,7 @@ func (l *ledger) nextEnd() <-chan struct{} {
 }
 
 // end gives back the room that a node has had. From now on, only a new reading says whether its host is available.
-func (l *ledger) end(result report.Result) {
+func (l *ledger) end(result report.Result, isOnlyUnwell bool) {
 	if l == nil || l.byName[result.Node] == nil {
 		return
 	}
@@ -255,7 +255,9 @@ func (l *ledger) end(result report.Result) {
 	defer l.mu.Unlock()
 	rep := l.byName[result.Node]
 	if rep.progress == changing {
-		rep.harm = max(rep.harm, harmOf(result, rep.reading))
+		if !isOnlyUnwell { // that fault is older than this run
+			rep.harm = max(rep.harm, harmOf(result, rep.reading))
+		}
 		rep.changedAt, rep.reading = time.Now(), rollout.Reading{}
 	}
 	if !l.inRollback || !rep.reading.IsSilent { // a rollback doesn't wait for a dead host twice
@@ -346,7 +348,7 @@ func withoutAnswer(why verdict.Decision, last rollout.Reading) rollout.Reading {
 	case why.Verdict == verdict.Skipped:
 		return rollout.Reading{}
 	case why.Verdict == verdict.Unreachable:
-		return rollout.Reading{State: rollout.Unread, Cause: "it doesn't answer"}
+		return rollout.Reading{State: rollout.Unread, Cause: silence}
 	}
 	return rollout.Reading{State: rollout.Unread, Cause: "it can't be read: " + why.Reason.FirstLine().Public()}
 }
@@ -378,3 +380,6 @@ func (l *ledger) close() {
 		sideBySide(l.replicas, visitsAtOnce, (*replica).disconnect)
 	}
 }
+
+// silence is why an unreachable replica counts as unavailable.
+const silence = "it doesn't answer"

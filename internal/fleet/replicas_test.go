@@ -580,7 +580,7 @@ func TestReplicasObeyAStopRuleAfterTheirWait(t *testing.T) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.broken = "too many failures"
-			r.ledger.end(report.Result{Node: "a", Verdict: verdict.BeforeFailed, HostChanged: verdict.No})
+			r.ledger.end(report.Result{Node: "a", Verdict: verdict.BeforeFailed, HostChanged: verdict.No}, false)
 		})
 		if got := r.permit(t.Context(), r.nodes[1], false); got != "too many failures" {
 			t.Errorf("the refusal is %q", got)

@@ -285,7 +285,7 @@ func (r *Run) finish(ctx context.Context, t *task, result report.Result) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	defer r.ledger.end(result) // when the stop rules know the result
+	defer r.ledger.end(result, t.isUnwell) // when the stop rules know the result
 	t.result = &result
 	t.endHandover()
 	if t.foregone == nil && result.Class != verdict.Neither {

@@ -40,7 +40,7 @@ unit_states() {
         chosen=$(printf '%s\n' "$listed" | sed 's/ .*//' | tr '\n' ' ')
     }
     # Bash takes a tenth of a second to cut a text of this length at a pattern.
-    read -r names <<END
+    read -r names <<END || { echo "the shell could not keep the list of units; is /tmp full?" && return 1; }
 $chosen
 END
     described=
