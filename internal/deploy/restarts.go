@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 )
 
@@ -42,6 +43,7 @@ func (w *Worker) presentUnits(ctx context.Context) func(unit string) bool {
 	listed, err := w.hostStore(w.Record.Plan().Host.Running, forDiffs).Units(ctx, false, nil)
 	return func(unit string) bool {
 		_, isInactive := listed.Inactive[unit]
-		return err != nil || isInactive || listed.States[unit] != ""
+		hasItsContainer := listed.States[host.ContainerUnit(unit)] != ""
+		return err != nil || isInactive || listed.States[unit] != "" || hasItsContainer
 	}
 }

@@ -34,7 +34,7 @@ func (p *Plan) decideColleagues() colleagues.Plan {
 			Toplevel: p.ToBoot(), IsDue: p.SystemDue, Activates: p.Activates, Boots: p.Goal.Boots(),
 			IsDeployed: p.Policy.BringsSystem && !p.Node.NoSystem && p.Goal.ChangesHosts(),
 		},
-		LeavesWorking:     p.Rollbacks.LeavesWorking(h.Failing()),
+		LeavesWorking:     p.Rollbacks.LeavesWorking(showsNoFault(h)),
 		ActivatesProfiles: p.ActivatesProfiles(),
 		Host:              colleagues.Host{Running: h.Running, Default: h.Profile, Generation: h.Generation, Records: h.Origins, BaseOf: h.BaseOf, Story: h.Story},
 		Lineage:           p.Lineage,
@@ -47,6 +47,12 @@ func (p *Plan) decideColleagues() colleagues.Plan {
 		in.Profiles = append(in.Profiles, colleagues.Profile{Has: h.ProfileNamed(t.Name), Package: t.Wanted, RollsBack: t.Chosen > 0})
 	}
 	return colleagues.Decide(in)
+}
+
+// showsNoFault reports whether the host's units work, and it remembers no failure of a deploy or of the watch after one.
+func showsNoFault(h host.Host) bool {
+	unitsWork := h.UnitsUnread == "" && len(h.Failing()) == 0
+	return unitsWork && h.Failure == nil && verdict.OpenWatch(h.Changes, h.BaseOf(h.Running)) == nil
 }
 
 // ComparedRecords are those whose lineage the plan needs.

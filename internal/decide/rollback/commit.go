@@ -120,9 +120,9 @@ func (in Input) atCommit(past Past) (verdict.Destination, tocommit.Target) {
 
 // LeavesWorking reports whether the rollback may take good deploys from this host. One to a commit undoes all later commits on all
 // hosts, although usually only one of them is bad, and only for some hosts.
-func (p Plan) LeavesWorking(failingUnits []string) bool {
+func (p Plan) LeavesWorking(hostIsWell bool) bool {
 	hasFailed := slices.ContainsFunc(p.all, func(t Target) bool { return t.History.HasFailed() })
-	return p.in.Request.ToCommit() && len(failingUnits) == 0 && !hasFailed
+	return p.in.Request.ToCommit() && hostIsWell && !hasFailed
 }
 
 // commitRefusal says why the system or a profile can't return to the commit.

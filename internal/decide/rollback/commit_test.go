@@ -121,14 +121,14 @@ func TestOtherHostsAreOnlyAskedForAnUnknownCommit(t *testing.T) {
 }
 
 func TestOnlyARollbackToACommitMayLeaveAGoodSystem(t *testing.T) {
-	leaves := func(failing ...string) func(bool) move {
-		return question("leaves a working system", func(w *world) bool { return w.plan().LeavesWorking(failing) })
+	leaves := func(isWell bool) func(bool) move {
+		return question("leaves a working system", func(w *world) bool { return w.plan().LeavesWorking(isWell) })
 	}
 	toCommit := func(w *world) { w.request.Commit = &Commit{Hash: hashOf(1)} }
 	situations{
-		"a host that is well":     {toCommit, leaves()(true)},
-		"one with a failed unit":  {toCommit, leaves("shop.service")(false)},
-		"one whose deploy failed": {toCommit, undoneByGuard, leaves()(false)},
-		"a plain rollback":        {leaves()(false)},
+		"a host that is well":     {toCommit, leaves(true)(true)},
+		"one that is not":         {toCommit, leaves(false)(false)},
+		"one whose deploy failed": {toCommit, undoneByGuard, leaves(true)(false)},
+		"a plain rollback":        {leaves(true)(false)},
 	}.run(t)
 }

@@ -134,7 +134,8 @@ func keepsEveryFault(a verdict.Assessment, trail []transition, edits Edits) bool
 		index, isKnown := edits.LastIn[unit]
 		return !isKnown || !slices.ContainsFunc(trail[:index+1], func(t transition) bool { return t.to == a.Rollback.System })
 	}
-	return len(a.Blamed) > 0 && !slices.ContainsFunc(a.Blamed, targetLacksEdit)
+	restoresSecrets := a.Rollback.System == trail[0].to
+	return len(a.Blamed) > 0 && !restoresSecrets && !slices.ContainsFunc(a.Blamed, targetLacksEdit)
 }
 
 // isSuspect reports whether a unit's failure is a reason to undo the deploy that has changed it. After a rollback, somebody has

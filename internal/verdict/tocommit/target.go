@@ -76,7 +76,11 @@ func (r Records) At(c Commit) Target {
 func (r Records) specialisationAfter(c Commit, system string) *string {
 	for _, run := range c.Runs {
 		next := r.gapAt(run.Time).after
-		if next != nil && next.first.Run != nil && next.first.Before.Running == system {
+		switch {
+		case next == nil:
+		case next.commit() == c.Hash: // that deploy has found what ran before the commit
+			return nil
+		case next.first.Run != nil && next.first.Before.Running == system:
 			return &next.first.Specialisation
 		}
 	}

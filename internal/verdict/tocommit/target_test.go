@@ -221,4 +221,17 @@ func TestTheSpecialisationAtACommit(t *testing.T) {
 	if got := records[1].At(Survey("c3", records)).Specialisation; got != nil {
 		t.Errorf("no deploy has followed c3, but got %q", *got)
 	}
+	f = play("c1 b1, c2 a2")
+	b := f.hosts[1]
+	b.Changes = append(b.Changes, b.Changes...)
+	for i := 2; i < len(b.Changes); i++ { // a second run of c2 has changed only b's specialisation
+		c := &b.Changes[i]
+		run := *c.Run
+		run.Time, run.Commit = f.now, hashOf("c2")
+		c.Deploy, c.Run, c.Before = "second", &run, b.snapshot()
+	}
+	records = f.records()
+	if got := records[1].At(Survey("c2", records)).Specialisation; got != nil {
+		t.Errorf("b has c2's specialisation already, but got %q", *got)
+	}
 }
