@@ -38,7 +38,7 @@ list_docker() (
     data=$(printf '%s\n' "$settings" | sed -n 's|.*data-root[":= ]*\(/[^" ]*\).*|\1|p')
     cd "${data:-/var/lib/docker}/containers" || exit 0
     printf 'docker-root %s\n' "$PWD"
-    members='"(Name":"/[-_.[:alnum:]]+"|StartedAt":"[-:.TZ0-9]+"|(ExitCode|RestartCount)":-?[0-9]+|(Restarting|AutoRemove|HasBeenManuallyStopped)":true|com.docker.compose.oneoff":"False")'
+    members='"(Name":"/[-_.[:alnum:]]+"|StartedAt":"[-:.TZ0-9]+"|(ExitCode|RestartCount)":-?[0-9]+|(Running|Restarting|AutoRemove|HasBeenManuallyStopped)":true|com.docker.compose.oneoff":"False")'
     members=$members'|"RestartPolicy":[{]"Name":"(always|unless-stopped)","MaximumRetryCount":0[}]'
     find . -maxdepth 2 -name '*config*.json' -exec grep -HoE "$members" {} + | awk -F / '
         { id = $2; sub(/^[^:]*:/, ","); members[id] = members[id] $0 }

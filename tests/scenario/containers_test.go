@@ -60,7 +60,7 @@ const workloadsFlake = `{
 // Without an argument it isn't started, and /root/no-policy has the same effect.
 const fakeDockerd = `cat >/root/dockerd <<'END'
 folder=/var/lib/docker/containers/4f2a9c71d0e3
-state() { echo "{\"State\":{\"Restarting\":$1,\"ExitCode\":$2,\"StartedAt\":\"$started\"},\"Name\":\"/wiki\",\"RestartCount\":$n}" >$folder/new && mv $folder/new $folder/config.v2.json; }
+state() { echo "{\"State\":{\"Running\":true,\"Restarting\":$1,\"ExitCode\":$2,\"StartedAt\":\"$started\"},\"Name\":\"/wiki\",\"RestartCount\":$n}" >$folder/new && mv $folder/new $folder/config.v2.json; }
 mkdir -p $folder
 [ $# = 1 ] && [ ! -e /root/no-policy ] || exec sleep infinity
 for ((n = 0; ; n++)); do

@@ -91,6 +91,8 @@ type container struct {
 	// restarts counts how often its restart policy has started it again, and isRestarting says that it waits for the next time.
 	restarts     int
 	isRestarting bool
+	// isRunning is Docker's own view, which is also true while it waits, and until it has noticed the container's end.
+	isRunning bool
 }
 
 // firstNumber keeps the first value of a repeated member.
@@ -110,7 +112,7 @@ func parseDocker(id, object string) container {
 		Name, StartedAt                    string
 		ExitCode                           firstNumber
 		RestartCount                       int
-		Restarting                         bool
+		Running, Restarting                bool
 		AutoRemove, HasBeenManuallyStopped bool
 		RestartPolicy                      *struct{}
 		OneOff                             string `json:"com.docker.compose.oneoff"`
@@ -125,6 +127,7 @@ func parseDocker(id, object string) container {
 		startsAtBoot:       members.RestartPolicy != nil, // the host prints no other policy
 		restarts:           members.RestartCount,
 		isRestarting:       members.Restarting,
+		isRunning:           members.Running,
 	}
 }
 

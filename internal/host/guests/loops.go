@@ -50,8 +50,11 @@ func (inv *Inventory) isLooping(c container) bool {
 	if !docker.scope.MatchString(c.Scope) {
 		return inv.recentStarts[c.Scope] >= leastStarts
 	}
+	dockerRuns := inv.runs[docker.service] != ""
+	awaitsRestart := dockerRuns && c.isRestarting && c.exitCode != 0
+	// The host lists the scopes before it reads Docker's files, and a container that lives for a moment often starts between the two.
+	isStarted := inv.runs[c.Scope] != "" || dockerRuns && c.isRunning && !c.isRestarting
 	started, err := time.Parse(time.RFC3339, c.StartedAt)
-	isYoung := err == nil && inv.runs[c.Scope] != "" && inv.time.Sub(started).Abs() < provenAfter
-	awaitsRestart := c.isRestarting && c.exitCode != 0 && inv.runs[docker.service] != ""
+	isYoung := err == nil && isStarted && inv.time.Sub(started).Abs() < provenAfter
 	return c.restarts+1 >= leastStarts && (isYoung || awaitsRestart)
 }
