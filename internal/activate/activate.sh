@@ -1,11 +1,18 @@
 # The run "test": activates a system, without making it the boot default.
 #
-# uses: baseline.sh rerun.sh stamp.sh switching/switch.sh switching/turn.sh switching/units.sh loginpath/picture.sh
+# uses: baseline.sh rerun.sh stamp.sh switching/switch.sh switching/turn.sh switching/units.sh loginpath/picture.sh probe/clock.sh
 # uses: probe/guests.sh probe/inputs.sh probe/ports.sh probe/say.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: inherited - see baseline.sh
 # optional: watched - the list of inputs.sh, for this system and those that the host may return to
 # optional: refuge login_user - the system that the rollback timer returns to, and whom it must let in again
+
+# note_failing: notes for revived.sh which services keep crashing.
+note_failing() {
+    find_failing
+    printf '%s' "${failing:+$failing$newline}" >"$dir/before.failing"
+}
+
 uptime
 unit_started=$at
 begin_run
@@ -25,7 +32,7 @@ while :; do
     if [ "$progressed" = no ]; then note_ports "$dir/ports" 9>&- & fi
     note_clock "$unit_started" 9>&- &
     baseline || exit 77
-    [ "$progressed" = yes ] || failing >"$dir/before.failing" # for revived.sh
+    [ "$progressed" = yes ] || note_failing
     if [ "$note_is_ours" = no ] || [ -n "$inherited" ]; then note_unsettled; fi
     [ ! -e /nix/var/deploy-ssh-rescue ] || rm -f /nix/var/deploy-ssh-rescue
     # From now on, the rollback timer has something to undo. The link's time is that of the first switch; see say_events.
@@ -38,7 +45,7 @@ while :; do
     drop_needless_note "$dir/test.scopes"
     if [ "$switch_status" = 0 ]; then
         : >"$dir/test.good" # the session that follows this run needn't wait for its end
-        [ ! -p "$dir/test.wake" ] || : <>"$dir/test.wake"
+        wake "$dir/test.wake"
         exit 0
     fi
 

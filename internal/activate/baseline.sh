@@ -69,7 +69,8 @@ write_baseline() {
         printf 'Error: could not list the units: %s\n' "${unread:-$failed_list}"
         return 1
     fi
-    old_failures=$failed_list$newline$(failing)
+    find_failing
+    old_failures=$failed_list$newline$failing
     [ -z "$inherited" ] || old_failures=$(printf '%s\n' "$old_failures" | grep -vxF -- "$inherited")
     printf '%s %s\n%s\n%s\n' "$1" "$toplevel" "$old_failures" "$states" >"$baseline_note.new" &&
         mv "$baseline_note.new" "$baseline_note" && note_is_ours=yes

@@ -18,15 +18,16 @@ wait_to_begin() {
         clock
         [ "$now" -lt $deadline ] || rm -f "$dir/boot.early"
         [ -e "$dir/boot.early" ] || [ -e "$dir/boot.sh" ] || exit 0
-        nap 2 "$dir/boot.wake" "$dir/boot.sh"
+        nap 1 "$dir/boot.wake" "$dir/boot.sh"
     done
 }
 
-# say_crashed: prints as failed the services that the activation has started, and that have crashed since.
-say_crashed() {
-    local unit
-    # shellcheck disable=SC2046 # one word for each service
-    for unit in $(crashed $(cat "$dir/started")); do say failed "$unit"; done
+# say_late_crashes: prints as failed the services that the activation has started, and that have crashed since.
+say_late_crashes() {
+    local service
+    set --
+    while read -r service; do set -- "$@" "$service"; done <"$dir/started"
+    say_crashed failed "$@"
 }
 
 # keep_observation: records the host at the end of the run, while the lock is still held. A later probe could show what another
@@ -36,7 +37,7 @@ keep_observation() {
     {
         [ -z "$replaced" ] || say trial "replaced $replaced"
         # observe waits for this before it prints its last line.
-        if [ -s "$dir/started" ]; then say_crashed & fi
+        if [ -s "$dir/started" ]; then say_late_crashes & fi
         observe "$toplevel"
     } >"$dir/boot.found.new" 2>/dev/null && mv "$dir/boot.found.new" "$dir/boot.found"
 }

@@ -1,5 +1,6 @@
 # Ends the unit that waits in $dir to make the boot entry, see start_early.
 #
+# uses: probe/clock.sh
 # input: dir - the deploy's folder
 rm -f "$dir/boot.early"
-[ ! -p "$dir/boot.wake" ] || : <>"$dir/boot.wake"
+wake "$dir/boot.wake"

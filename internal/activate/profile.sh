@@ -56,7 +56,7 @@ set_profile() {
     else
         set -- --set "$toplevel"
     fi
-    words=$(choose_store && timeout 300 nix-env -p $profiles/system "$@" 2>&1 9>&-) && return 0
+    words=$(choose_store && exec timeout 300 nix-env -p $profiles/system "$@" 2>&1 9>&-) && return 0
     printf 'Error: setting the system profile: %s\n' "$words"
     say profile-error "${words:-nix-env failed without a message}" >"$dir/boot.why"
     return 1

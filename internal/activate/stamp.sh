@@ -43,5 +43,5 @@ leave_stamp() (
         true >>"$kept"
         kept=$kept:back
     fi
-    printf '%s\n' "$stamp" >"$origins/.new" && mv -f "$origins/.new" "$kept"
+    printf '%s\n' "$stamp" >"$origins/.new" && exec mv -f "$origins/.new" "$kept"
 )

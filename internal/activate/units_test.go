@@ -53,7 +53,7 @@ esac
 				t.Fatal(err)
 			}
 			cmd := exec.Command(sh, "-c", strings.ReplaceAll(functions, "/run/deploy-ssh/deaf", dir+"/deaf")+
-				"\ndefinition() { echo X-RestartIfChanged=false; }\nsockets=$(active_sockets)\nrestart_moved_sockets \"$sockets\" 5000\ncd "+dir+"; [ ! -e did ] || cat did; [ ! -e deaf ] || sed 's/^/deaf /' deaf")
+				"\ndefinition() { echo X-RestartIfChanged=false; }\nsockets=$(exec_list_sockets)\nrestart_moved_sockets \"$sockets\" 5000\ncd "+dir+"; [ ! -e did ] || cat did; [ ! -e deaf ] || sed 's/^/deaf /' deaf")
 			cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 			out, err := cmd.Output()
 			var did []string

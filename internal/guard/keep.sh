@@ -52,10 +52,11 @@ sleep $((settle / 1000))
 leads_to /run/current-system "$toplevel" || doubt 'the host runs another system'
 check_sshd
 ! hides_fault "$dir" 4 || doubt 'the activation has failed'
-[ -z "$(missing_secrets)" ] || doubt 'the network or the login may need a missing secret'
+! lacks_secrets || doubt 'the network or the login may need a missing secret'
 look recent
 list_failed || doubt 'systemd lists no units'
-for unit in $failed_list $(failing); do grep -qxF -- "$unit" "$baseline_note" || doubt "$unit has failed"; done
+find_failing
+for unit in $failed_list $failing; do grep -qxF -- "$unit" "$baseline_note" || doubt "$unit has failed"; done
 if [ -L "$dir/refused" ] || [ -n "$(host_fault)" ] || ! picture_is_unchanged; then doubt 'a login may no longer work'; fi
 
 ${hold_id:+hold} || exit

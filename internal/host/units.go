@@ -157,7 +157,7 @@ func parseUnits(all answeredUnits, failed func(unit string) bool) (units Units) 
 	return units
 }
 
-// described adds systemd's properties; see org.freedesktop.systemd1(5). unit_states leaves out those that say nothing.
+// described adds systemd's properties; see org.freedesktop.systemd1(5). read_states leaves out those that say nothing.
 func (u Unit) described(shown systemd.Unit) Unit {
 	u.Load, u.Active = shown["LoadState"], shown["ActiveState"]
 	u.Triggered = shown["TriggeredBy"] != ""

@@ -102,7 +102,7 @@ has_lost_cable() {
 }
 
 # is_tunnel LINK: whether it can't reach other machines by itself.
-is_tunnel() { [ -n "$1" ] && case $(link_kind "$1") in direct | local) false ;; esac; }
+is_tunnel() { [ -n "$1" ] && find_link_kind "$1" && case $link_kind in direct | local) false ;; esac; }
 
 # is_local_login: whether it comes from this host, as through a reverse tunnel. The end of such a tunnel closes the connection.
 is_local_login() { case ${had_peer:-none} in 127.* | ::1 | "$login_address") ;; *) false ;; esac; }

@@ -1,6 +1,6 @@
 # Takes a picture of the path of our login. Every deploy pays for one, so its files are raw output, which facts.sh and the readers of
 # rules interpret only when the guard has a question. A picture is named by the path that these files share:
-#   .link                       the kind of our link and its name; see link_kind
+#   .link                       the kind of our link and its name; see find_link_kind
 #   .route  .defaults           our route, and for a login that isn't direct, the default routes
 #   .links                      all network interfaces, with their state
 #   .iptables .ip6tables .nft   the packet filters; see list_rules
@@ -16,6 +16,7 @@
 # uses: match.sh probe/carriers.sh probe/health.sh probe/network.sh
 # input: dir - the deploy's folder
 # optional: had_peer had_port login_address - our login; see load_network
+# global: sshd_includes sshd_host_keys - set by find_sshd_files
 
 # take_picture PICTURE USER [EARLIER]: with an earlier picture, it describes the link of that one, even if our route has left it.
 take_picture() {
@@ -71,7 +72,8 @@ picture_route() {
         read -r kind link <"$2.link"
     elif [ -n "$route" ]; then
         link=${route##*dev }
-        kind=$(link_kind "$link")
+        find_link_kind "$link"
+        kind=$link_kind
     fi
     printf '%s %s\n' "$kind" "$link" >"$1.link"
     if [ "$kind" != direct ]; then ip -4 route show default; ip -6 route show default; fi >"$1.defaults"
@@ -134,15 +136,16 @@ find_account() {
     done </etc/passwd
 }
 
-# sshd_files Include|HostKey: prints the files that sshd's settings name with this keyword.
-sshd_files() {
-    local keyword patterns pattern
+# find_sshd_files: sets $sshd_includes and $sshd_host_keys to the files that sshd's settings name, as patterns that sshd expands too.
+find_sshd_files() {
+    local keyword patterns pattern files
+    sshd_includes='' sshd_host_keys=''
     while read -r keyword patterns; do
-        [ "$keyword" = "$1" ] || continue
+        case $keyword in Include | HostKey) files='' ;; *) continue ;; esac
         for pattern in $patterns; do
-            # shellcheck disable=SC2086 # sshd expands it too
-            case $pattern in /*) printf '%s\n' "$pattern" ;; *) printf '%s\n' /etc/ssh/$pattern ;; esac
+            case $pattern in /*) files="$files $pattern" ;; *) files="$files /etc/ssh/$pattern" ;; esac
         done
+        if [ "$keyword" = Include ]; then sshd_includes=$sshd_includes$files; else sshd_host_keys=$sshd_host_keys$files; fi
     done </etc/ssh/sshd_config
 }
 
@@ -150,14 +153,16 @@ sshd_files() {
 list_contents() {
     local home=''
     IFS=: read -r _ _ _ _ _ home _ <"$1.account"
-    # shellcheck disable=SC2046 # a list of paths
-    timeout 5 grep -aHs -D skip -m 10000 '^[[:space:]]*[^#[:space:]]' /etc/ssh/sshd_config $(sshd_files Include) "/etc/ssh/authorized_keys.d/$2" "$home/.ssh/authorized_keys"
+    find_sshd_files
+    # shellcheck disable=SC2086 # a list of patterns
+    timeout 5 grep -aHs -D skip -m 10000 '^[[:space:]]*[^#[:space:]]' /etc/ssh/sshd_config $sshd_includes "/etc/ssh/authorized_keys.d/$2" "$home/.ssh/authorized_keys"
 }
 
 # describe_sshd: prints something that changes with each file that sshd reads when it starts.
-# shellcheck disable=SC2046 # lists of paths
+# shellcheck disable=SC2086 # lists of patterns
 describe_sshd() {
-    set -- /etc/ssh/sshd_config /etc/ssh/*_key $(sshd_files Include) $(sshd_files HostKey)
+    find_sshd_files
+    set -- /etc/ssh/sshd_config /etc/ssh/*_key $sshd_includes $sshd_host_keys
     stat -L -c '%u:%g %f %n' -- "$@"
     timeout 5 sha256sum -- "$@"
 } 2>/dev/null
@@ -165,8 +170,9 @@ describe_sshd() {
 # list_login_files USER: prints "UID:GID MODE PATH" for what sshd checks. The mode is hexadecimal, and includes the kind of file.
 list_login_files() {
     local user="$1" account home
-    # shellcheck disable=SC2046 # a list of paths
-    set -- / /etc /var/empty /etc/ssh /etc/ssh/* "/etc/ssh/authorized_keys.d/$user" $(sshd_files HostKey)
+    find_sshd_files
+    # shellcheck disable=SC2086 # a list of patterns
+    set -- / /etc /var/empty /etc/ssh /etc/ssh/* "/etc/ssh/authorized_keys.d/$user" $sshd_host_keys
     while IFS=: read -r account _ _ _ _ home _; do
         [ "$account" != "$user" ] || set -- "$@" "${home%/*}" "$home" "$home/.ssh" "$home/.ssh/authorized_keys"
     done </etc/passwd

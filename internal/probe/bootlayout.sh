@@ -59,13 +59,14 @@ boot_partitions() {
     done
 }
 
-# boot_installers TOPLEVEL...: prints the settings of each system's installer once.
+# boot_installers WANTED OWN...: prints the settings of each system's installer once. The host has run or installed its own systems.
 boot_installers() {
-    local system seen=' '
+    local wanted="$1" system seen=' ' trust
     for system; do
         case $seen in *" $system "*) continue ;; esac
         seen="$seen$system "
-        [ ! -d "$system" ] || boot_installer "$system"
+        if [ "$system" = "$wanted" ]; then trust=''; else trust=trusted; fi
+        [ ! -d "$system" ] || boot_installer "$system" $trust
     done
 }
 

@@ -1,6 +1,6 @@
 # These functions describe systems for package bootmenu. They run wherever a system is: on a host, on a build host and on the
 # deployer, which may be a Mac. They run nothing from a system, and read no file outside the store.
-# uses: installer.sh
+# uses: installer.sh filter.sh
 
 # exec_with_lines TEXT COMMAND...: becomes a command, with the lines of a text as further arguments.
 exec_with_lines() {
@@ -14,11 +14,11 @@ exec_with_lines() {
 
 can_boot() { [ -f "$1/nixos-version" ] && [ -f "$1/kernel" ] && [ -f "$1/initrd" ]; }
 
-# boot_installer TOPLEVEL: prints the settings of a system's installer.
+# boot_installer TOPLEVEL [trusted]: prints the settings of a system's installer.
 boot_installer() {
     local setting its_value
     echo "installer $1 read"
-    read_installer "$1" settings
+    read_installer "$1" settings "${2:-}"
     while read -r setting its_value; do
         case $setting in place | limit | rewrites-initrds) printf 'installer %s %s %s\n' "$1" "$setting" "$its_value" ;; esac
     done <<END
@@ -49,7 +49,7 @@ boot_systems() {
     parts=$(list_parts "$@")
     [ -n "$parts" ] || return 0
     targets=$(exec_with_lines "$parts" readlink -f) || return
-    images=$(printf '%s\n' "$targets" | STORE=$store awk 'index($0, ENVIRON["STORE"] "/") != 1 { exit 1 } NR % 4 > 1 && !seen[$0]++') || return
+    images=$(exec_with_input "$targets" env STORE="$store" awk 'index($0, ENVIRON["STORE"] "/") != 1 { exit 1 } NR % 4 > 1 && !seen[$0]++') || return
     sizes=$(exec_with_lines "$images" wc -c) || return
     # jq has indented boot.json, in which each specialisation repeats the key further in.
     # The appender copies each secret with "cp -a"; see nixos/modules/system/boot/stage-1.nix.

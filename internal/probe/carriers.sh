@@ -1,23 +1,24 @@
 # Finds the services that carry a connection to this host, whatever they are called.
 # uses: network.sh
+# global: link_kind - set by find_link_kind
 
-# link_kind LINK: prints how a connection over this link reaches the host.
+# find_link_kind LINK: sets $link_kind to how a connection over this link reaches the host.
 #   direct      over a network card, or a bridge, bond or VLAN on one
 #   local       from this host, as through a reverse tunnel or a proxy
 #   wireguard   through WireGuard, in the kernel or in a process
 #   tun         through a process with a tun or tap device, such as Tailscale or OpenVPN
 #   container   through the bridge of a container
 #   tunnel      through another kind of link that has no hardware address
-link_kind() {
-    local details
-    [ "$1" != lo ] || { echo local && return; }
-    [ ! -S "/run/wireguard/$1.sock" ] || { echo wireguard && return; }
-    details=$(exec ip -d -o link show dev "$1" 2>/dev/null)
-    case $details in
-    *' wireguard '*) echo wireguard ;;
-    *' tun type '*) echo tun ;;
-    *) if ! is_uplink "$1"; then echo container; else case $details in *link/none*) echo tunnel ;; *) echo direct ;; esac; fi ;;
+find_link_kind() {
+    [ "$1" != lo ] || { link_kind=local && return; }
+    [ ! -S "/run/wireguard/$1.sock" ] || { link_kind=wireguard && return; }
+    case $(exec ip -d -o link show dev "$1" 2>/dev/null) in
+    *' wireguard '*) link_kind=wireguard && return ;;
+    *' tun type '*) link_kind=tun && return ;;
+    *link/none*) link_kind=tunnel ;;
+    *) link_kind=direct ;;
     esac
+    is_uplink "$1" || link_kind=container
 }
 
 # tun_holders LINK: prints "holder UNIT" for the process that has this tun device open, and "possible UNIT" for those with other ones.
@@ -142,5 +143,6 @@ say_carriers() {
     read_login
     [ -n "$login_peer" ] || return 0
     link=$(ip -o route get "$login_peer" 2>/dev/null | sed -n 's/.* dev \([^ ]*\).*/\1/p')
-    read_carriers "$(link_kind "${link:-lo}")" "${link:-lo}" "$login_peer" "$login_port" | sed -nE 's/^(carrier|possible) /carrier /p'
+    find_link_kind "${link:-lo}"
+    read_carriers "$link_kind" "${link:-lo}" "$login_peer" "$login_port" | sed -nE 's/^(carrier|possible) /carrier /p'
 }

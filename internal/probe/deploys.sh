@@ -6,7 +6,7 @@
 # unit_runs UNIT: whether systemd says so. Its link to a running unit saves a process.
 unit_runs() {
     [ ! -L "/run/systemd/units/invocation:$1" ] || return 0
-    case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in active | activating | deactivating) ;; *) return 1 ;; esac
+    case $(exec timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in active | activating | deactivating) ;; *) return 1 ;; esac
 }
 
 # read_decision FOLDER: sets $decision to that of a deploy's rollback timer: confirmed, back, or nothing yet. See settle_guard.

@@ -73,12 +73,12 @@ func TestLongPauseAfterACleanExit(t *testing.T) {
 	daemon := withJournal(journalOf("1700 end start 1 again 1 end"))
 	once := withJournal(journalOf("1700 end start 1 end"))
 	wasRunning := tree{baseline: "x y\na.service SubState=running InvocationID=run0\n"}
-	check(t, "steady.sh", example{units: units{"a.service": justStarted + pausing + "NRestarts=1 RestartUSecNext=2min"}, call: "look all; failing"}, []example{
+	check(t, "steady.sh", example{units: units{"a.service": justStarted + pausing + "NRestarts=1 RestartUSecNext=2min"}, call: "look all; " + printFailing}, []example{
 		{name: "a daemon that keeps exiting has failed", prepare: daemon, want: "a.service"},
 		{name: "nobody waits for it", prepare: daemon, call: "await_steady 5000 echo"},
 		{name: "one short run is enough", files: wasRunning, prepare: once, want: "a.service"},
 		{name: "but not before a short pause", files: wasRunning, prepare: once, units: units{"a.service": justStarted + pausing + "NRestarts=1 RestartUSec=5s"},
-			call: "look all; units | grep -v ^retried; crashed a.service", want: "worker a.service"},
+			call: "look all; units | grep -v ^retried; say_crashed failed a.service", want: "worker a.service"},
 		{name: "a worker that the switch found in its pause", prepare: withJournal(journalOf("start 60 end 100 start 1 end"))},
 		{name: "a worker", prepare: withJournal(journalOf("start 1 again 1 end"))},
 		{name: "a daemon that has ended after a long run", files: wasRunning, prepare: withJournal(journalOf("1700 end"))},

@@ -1,5 +1,5 @@
 # Lists the failed units.
-# uses: say.sh excuses.sh timerjobs.sh containers.sh users.sh
+# uses: say.sh excuses.sh timerjobs.sh containers.sh users.sh filter.sh
 # optional: states - set by look in steady.sh
 # global: failed_list - set by list_failed
 
@@ -10,18 +10,23 @@ list_failed() {
     local listed
     ask_containers
     if [ -n "${states:-}" ]; then
-        failed_list=$(printf '%s\n' "$states" | sed -nE -e '/ ActiveState=failed/s/ .*/ - failed/p' \
-            -e '/ SubState=auto-restart/{/ Result=/s/ .*/ - failed/p;}' -e '/^[^ ]*[.]timer .*SubState=running/s/ .*/ - active/p' | choose_failed)
-        return 0
-    fi
-    { listed=$(timeout 30 systemctl --state=failed,auto-restart,running --plain --no-legend --no-pager --full list-units); } 2>/dev/null || {
+        listed=$(exec_with_input "$states" sed -nE -e '/ ActiveState=failed/s/ .*/ - failed/p' \
+            -e '/ SubState=auto-restart/{/ Result=/s/ .*/ - failed/p;}' -e '/^[^ ]*[.]timer .*SubState=running/s/ .*/ - active/p')
+    elif ! listed=$(exec timeout 30 systemctl --state=failed,auto-restart,running --plain --no-legend --no-pager --full list-units 2>/dev/null); then
         # The second call is for the message alone: in the list it would pass for units.
         listed=$(timeout 30 systemctl --state=failed --no-legend --no-pager list-units 2>&1 >/dev/null)
         failed_list=${listed:-systemctl gave no answer within 30 s}
         return 1
-    }
-    failed_list=$(printf '%s\n' "$listed" | choose_failed)
+    fi
+    failed_list=
+    if has_suspects "$listed"; then failed_list=$(printf '%s\n' "$listed" | choose_failed); fi
     return 0
+}
+
+# has_suspects LISTED: whether choose_failed may find anything. On most hosts it won't.
+has_suspects() {
+    case $1 in *failed* | *activating* | *.timer*) return 0 ;; esac
+    [ -n "$failed_inside" ] || find_users_note
 }
 
 # choose_failed: reads the failed, pausing and running units as systemctl lists them, and prints the names for list_failed.

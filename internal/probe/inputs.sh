@@ -3,6 +3,7 @@
 # global: watch_list - the deployer's list: a line "system TOPLEVEL", and then "UNIT KIND PATH [SETTINGS]" for each host.Watched
 # global: inputs_note - a line "UNIT INVOCATION KIND PATH TIME VALUE" for each value that an input has had during that start of its
 #   service, and "before PATH VALUE" for each secret at the last switch. It has digests, so only root may read it.
+# global: missing_secrets - set by find_missing_secrets
 watch_list=/run/deploy-ssh/watched
 inputs_note=/run/deploy-ssh/inputs
 
@@ -89,8 +90,13 @@ with_inputs() {
         -v current=/run/current-system/ -v etc=/etc/ -v run=/run/ -v store=/nix/store/ "$find_declared$read_values$1" </dev/null 2>/dev/null
 }
 
-# missing_secrets: prints those that the running system declares for sops-nix or agenix, and lacks.
-missing_secrets() {
-    local path
-    with_declared 'BEGIN { find_declared(); for (path in secrets) print path }' | while read -r path; do [ -e "$path" ] || printf '%s\n' "$path"; done
+# find_missing_secrets: sets $missing_secrets to those that the running system declares for sops-nix or agenix, and lacks, one a line.
+find_missing_secrets() {
+    local declared path
+    missing_secrets=
+    declared=$(with_declared 'BEGIN { find_declared(); for (path in secrets) print path }')
+    [ -n "$declared" ] || return 0
+    missing_secrets=$(printf '%s\n' "$declared" | while read -r path; do [ -e "$path" ] || printf '%s\n' "$path"; done)
 }
+
+lacks_secrets() { find_missing_secrets && [ -n "$missing_secrets" ]; }

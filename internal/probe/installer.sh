@@ -2,6 +2,7 @@
 # uses: root.sh
 # global: in_store - an awk function
 # global: installer_facts - set by read_installer
+# global: installer_question - what they answer
 
 # in_store is an awk function that says whether a path leads to a file below $STORE. A system that nobody trusts yet can name any
 # file or device.
@@ -25,9 +26,12 @@ installed_loaders() {
     [ -z "$installer_facts" ] || printf '%s\n' "$installer_facts"
 }
 
-# read_installer TOPLEVEL [settings]: sets $installer_facts to what installed_loaders prints.
+# read_installer TOPLEVEL [settings [trusted]]: sets $installer_facts to what installed_loaders prints. The host's own systems are trusted,
+# so their files needn't be checked with in_store. Files in the store don't change, so the same question twice in a row reads them once.
 read_installer() {
-    installer_facts=$(SETTINGS=${2:-} ROOT=$root STORE=$root${1%/*} SWITCH=$1/bin/switch-to-configuration LC_ALL=C \
+    case $1 in /nix/store/*) [ "${installer_question:-}" != "$root $*" ] || [ -z "$installer_facts" ] || return 0 ;; esac
+    installer_question="$root $*"
+    installer_facts=$(SETTINGS=${2:-} TRUSTED=${3:-} ROOT=$root STORE=$root${1%/*} SWITCH=$1/bin/switch-to-configuration LC_ALL=C \
         exec awk "$in_store$follow_installer" 2>/dev/null)
 }
 
@@ -36,7 +40,7 @@ follow_installer='
     function quoted(text) { sub(/^[^"]*"/, "", text); sub(/".*/, "", text); return text }
     function place(reader, folder, entries) { if (folder ~ /^\//) print (ENVIRON["SETTINGS"] ? "place " : "") reader "|" folder "|" entries }
     function setting(name, value) { if (value != "" && ENVIRON["SETTINGS"]) print name, value }
-    function readable(path) { return !ENVIRON["SETTINGS"] || in_store(ENVIRON["ROOT"] path) }
+    function readable(path) { return !ENVIRON["SETTINGS"] || ENVIRON["TRUSTED"] || in_store(ENVIRON["ROOT"] path) }
     function follow(path) { if (!(path in known) && readable(path)) known[queue[++files] = path] = 1 }
     function command(text,   word, words, i, folder) {
         gsub(/["\047]/, " ", text); words = split(text, word, " ")

@@ -181,3 +181,16 @@ func TestBootEntryOfLimine(t *testing.T) {
 		wantBootEntryBy(t, limineInstaller("/efi", false), menu("default_entry: 2", plain), boots("limine", "new"))
 	})
 }
+
+func TestAnInstallerInTheStoreIsReadOnce(t *testing.T) {
+	const lose = "rm /nix/store/new/bin/switch-to-configuration; "
+	const show = `; echo "[$installer_facts]"`
+	check(t, "installer.sh", example{files: bootable}, []example{
+		{name: "the same question", call: "read_installer /nix/store/new; " + lose + "read_installer /nix/store/new" + show, want: "[grub|/boot|]"},
+		{name: "another question", call: "read_installer /nix/store/new; " + lose + "read_installer /nix/store/new settings" + show, want: "[]"},
+		{name: "another system", call: "read_installer /nix/store/new; read_installer /nix/store/old" + show, want: "[]"},
+		{name: "a link can move", call: "read_installer /run/current-system; " + lose + "read_installer /run/current-system" + show, want: "[]"},
+		{name: "no answer is not kept", want: "[grub|/boot|]",
+			call: "mv /nix/store/new /nix/store/away; read_installer /nix/store/new; mv /nix/store/away /nix/store/new; read_installer /nix/store/new" + show},
+	})
+}

@@ -15,21 +15,29 @@ job_failure_message=MESSAGE_ID=be02cf6855d2428ba40df7e9d022f03d
 failure_message=MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c
 success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448
 
-# logged MINUTES ARGUMENT...: prints what systemd has logged in the last minutes, as journalctl does with these arguments.
+# exec_logged MINUTES ARGUMENT...: becomes journalctl with these arguments, for what systemd has logged in the last minutes.
 # Reading only the newest file of the journal takes 15 ms.
-logged() {
-    local minutes machine journal
-    minutes=$1
+exec_logged() {
+    local minutes="$1" machine journal has_journal=no
     shift
-    read -r machine </etc/machine-id || return 0
-    for journal in /run/log/journal /var/log/journal; do
-        [ ! -r "$journal/$machine/system.journal" ] ||
-            timeout 10 journalctl -q --file="$journal/$machine/system.journal" --since="-${minutes}min" _PID=1 "$@"
+    exec 2>/dev/null
+    read -r machine </etc/machine-id || exit 0
+    set -- --since="-${minutes}min" _PID=1 "$@"
+    for journal in "/var/log/journal/$machine/system.journal" "/run/log/journal/$machine/system.journal"; do
+        [ -r "$journal" ] || continue
+        has_journal=yes
+        set -- --file="$journal" "$@"
     done
-} 2>/dev/null
+    [ $has_journal = yes ] || exit 0
+    exec timeout 10 journalctl -q "$@"
+}
 
-# logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
-logged_units() { logged "$@" -o cat --output-fields=UNIT; }
+# exec_logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.
+exec_logged_units() { exec_logged "$@" -o cat --output-fields=UNIT; }
+
+# These two do the same for a caller that goes on afterwards.
+logged() (exec_logged "$@")
+logged_units() (exec_logged_units "$@")
 
 # shellcheck disable=SC2034 # not every program reads it
 event_query="-o export --output-fields=UNIT,MESSAGE_ID,INVOCATION_ID $restart_message $start_message $failure_message $success_message"

@@ -29,7 +29,7 @@ func TestExitsOfQuietServices(t *testing.T) {
 	is := func(more string) units { return units{"a.service": restarts + more} }
 	check(t, "restarts.sh", example{units: is(""), prepare: quietJournal(0), call: "clean_exits a.service"}, []example{
 		{name: "a worker", want: "a.service worker"},
-		{name: "it has not crashed", call: "crashed a.service"},
+		{name: "it has not crashed", call: "say_crashed failed a.service"},
 		{name: "the switch found it in a short run", files: tree{baseline: ranShort}, want: "a.service worker"},
 		{name: "it failed earlier", prepare: quietJournal(897), want: "a.service worker"},
 		{name: "its last run has failed", prepare: quietJournal(900)},

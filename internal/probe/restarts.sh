@@ -1,6 +1,7 @@
 # Finds services that systemd restarts. One in a crash loop looks healthy for most of the time.
 # uses: say.sh exits.sh journal.sh
 # global: lives journal_is_quiet - set by read_lives
+# global: restarted - set by find_restarted
 
 # read_lives: sets $lives to a line "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
 # last start, and how long it was up each time before, the latest last. Not NRestarts alone, because each switch sets that to zero
@@ -10,7 +11,7 @@ read_lives() {
     local unit
     lives='' journal_is_quiet=yes
     set --
-    for unit in $(logged_units 5 "$restart_message" "$reload_message"); do
+    for unit in $(exec_logged_units 5 "$restart_message" "$reload_message"); do
         journal_is_quiet=no
         case " $* " in *" UNIT=$unit "*) ;; *) set -- "$@" "UNIT=$unit" ;; esac
     done
@@ -33,30 +34,32 @@ count_lives='
 }
 END { for (unit in lives) if (lives[unit] != "") print unit, last_run[unit] lives[unit] }'
 
-# restarted SERVICE[=COUNT]...: prints those whose last start was systemd's own, after more restarts than COUNT.
-restarted() {
+# find_restarted SERVICE[=COUNT]...: sets $restarted to those whose last start was systemd's own, after more restarts than COUNT.
+find_restarted() {
     local known=" $* " unit count shown
+    restarted=
     set --
     for unit in $known; do set -- "$@" "${unit%=*}"; done
     [ $# != 0 ] || return 0
     { shown=$(timeout 60 systemctl --property=Id,NRestarts show -- "$@"); } 2>/dev/null
     case $shown in *NRestarts=[1-9]*) ;; *) return 0 ;; esac
-    printf '%s\n' "$shown" |
+    restarted=$(printf '%s\n' "$shown" |
         sed -n -e '/./{H;$!d;}' -e 'x;/NRestarts=[1-9]/!d;s/\(.*\)Id=\([^\n]*\)\(.*\)/\2 \1\3/;s/ .*NRestarts=\([0-9]*\).*/ \1/p' |
         while read -r unit count; do
             case $known in *" $unit=$count "*) ;; *) printf '%s\n' "$unit" ;; esac
-        done
+        done)
 }
 
-# crashed SERVICE[=COUNT]...: like restarted, without those whose end was no crash; see clean_exits.
-crashed() {
-    local units unit kinds
-    units=$(restarted "$@")
-    [ -n "$units" ] || return 0
+# say_crashed FACT SERVICE[=COUNT]...: prints the restarted ones under this name, without those whose end was no crash; see clean_exits.
+say_crashed() {
+    local fact="$1" unit kinds
+    shift
+    find_restarted "$@"
+    [ -n "$restarted" ] || return 0
     # shellcheck disable=SC2086 # a list of names
-    kinds=$newline$(clean_exits $units)
-    for unit in $units; do
-        case $kinds in *"$newline$unit worker"* | *"$newline$unit exited"*) ;; *) printf '%s\n' "$unit" ;; esac
+    kinds=$newline$(clean_exits $restarted)
+    for unit in $restarted; do
+        case $kinds in *"$newline$unit worker"* | *"$newline$unit exited"*) ;; *) say "$fact" "$unit" ;; esac
     done
 }
 
@@ -72,5 +75,5 @@ restarts() {
         unit=${unit#invocation:}
         case " $* " in *" $unit "*) ;; *) set -- "$@" "$unit" ;; esac
     done
-    [ $# = 0 ] || for unit in $(crashed "$@"); do say restarting "$unit"; done
+    say_crashed restarting "$@"
 }

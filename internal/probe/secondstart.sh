@@ -16,7 +16,7 @@ await_recovery() {
         "${2:-:}" 5 "${unit%%"$newline"*}" restarted
         rest 5000
     done
-    case $states in *' SubState=auto-restart'*) waiting=$(unsteady_services "$1" "$baseline_note" | sed -n 's/ waits$//p' | sort -n) ;; esac
+    case $states in *' SubState=auto-restart'*) waiting=$(exec_unsteady "$1" "$baseline_note" | sed -n 's/ waits$//p' | sort -n) ;; esac
     if [ -n "$waiting" ]; then
         units=$(printf '%s\n' "$waiting" | cut -d ' ' -f 2)
         patience=$(printf '%s\n' "$waiting" | sed -n '$s/ .*//p')

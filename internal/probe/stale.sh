@@ -44,9 +44,8 @@ BEGIN {
 # say_stale: also prints the missing secrets. agenix's unit succeeds unless its last secret fails, so only its journal has the cause.
 say_stale() {
     local found
-    found=$(missing_secrets)
-    if [ -n "$found" ]; then
-        printf '%s\n' "$found" | sort | sed 's/^/undecrypted /'
+    if lacks_secrets; then
+        printf '%s\n' "$missing_secrets" | sort | sed 's/^/undecrypted /'
         [ ! -L /run/systemd/units/invocation:agenix-install-secrets.service ] ||
             timeout 10 journalctl -b -q -o cat -u agenix-install-secrets 2>/dev/null | grep -E '^(age: error|Error): ' | sed -n '$s/^/age-error /p'
     fi

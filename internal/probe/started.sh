@@ -1,5 +1,5 @@
 # Prints what host/started.go needs to tell which units have been started since an activation began.
-# uses: journal.sh properties.sh quiet.sh say.sh
+# uses: journal.sh properties.sh quiet.sh say.sh filter.sh
 # optional: states - set by look in steady.sh
 
 # say_events RUN.began UNIT...: prints the last events of each unit since that link was made.
@@ -31,12 +31,17 @@ named_by_switch() {
     sed -nE -e '/^warning: the following units failed: /{s///;s/,/ /g;p;}' -e 's/^Failed to (re)?start ([^ :]+).*/\2/p' "$1"
 }
 
-# stopped_by_switch: reads the log of a switch, and prints the services that it has stopped before the activation.
-stopped_by_switch() { awk -F ', ' 'sub(/^stopping the following units: /, "") { for (i = 1; i <= NF; i++) if ($i ~ /[.]service$/) print $i }'; }
+# exec_stopped_by_switch LOG START: prints the services that a switch has stopped before the activation. Its part of the log follows
+# the first START bytes.
+exec_stopped_by_switch() {
+    LC_ALL=C exec awk -F ', ' -v start="$2" '
+        { is_ours = position >= start + 0; position += length($0) + 1 }
+        is_ours && sub(/^stopping the following units: /, "") { for (i = 1; i <= NF; i++) if ($i ~ /[.]service$/) print $i }' "$1"
+}
 
-# say_new_runs FILE: describes the units that were active in the file's lines of unit_states, and that are now with another start.
-say_new_runs() {
-    printf '%s\n' "${states:-}" | awk '
+# say_new_runs FILE: describes the units that were active in the file's lines of read_states, and that are now with another start.
+say_new_runs() (
+    exec_with_input "${states:-}" awk '
         !/ ActiveState=active / || !match($0, / InvocationID=[^ ]*/) { next }
         { run = substr($0, RSTART, RLENGTH) }
         !now { before[$1] = run; next }
@@ -48,4 +53,4 @@ say_new_runs() {
             }
             print "new-run", line
         }' "$1" now=1 - 2>/dev/null
-}
+)

@@ -1,14 +1,15 @@
 # Waits until services have shown whether they work.
-# uses: say.sh systems.sh specialisations.sh restarts.sh exits.sh units.sh users.sh notes.sh journal.sh
+# uses: say.sh systems.sh specialisations.sh restarts.sh exits.sh units.sh users.sh notes.sh journal.sh filter.sh
 # optional: toplevel scope excused - see await_steady
 # optional: settle - how many milliseconds a service must run that says nothing about itself
 # global: states lives exits unread looked_at - set by look
+# global: failing - set by find_failing
 # global: at - set by uptime and unit_clock
 # global: rested - the milliseconds that rest has slept
-# global: pending - what unsteady_services has printed last for await_steady
+# global: pending - what exec_unsteady has printed last for await_steady
 # global: awaited - the services that await_steady has waited for
 
-# unsteady is an awk program. It reads unit_states and prints the services that have not shown yet
+# unsteady is an awk program. It reads read_states and prints the services that have not shown yet
 # whether they work, each as "MILLISECONDS UNIT WHY": it may be steady after that time. It gets
 #   NOW      when the reading began, by unit_clock. A later time would count a slow answer as the uptime of services
 #   SETTLE   how many milliseconds a service must stay as it is that says nothing about itself
@@ -135,17 +136,14 @@ END {
     }
 }'
 
-# states is what unit_states has printed last; empty when it must be read anew. The functions below share it, lives and exits.
+# states is what read_states has found last; empty when it must be read anew. The functions below share it, lives and exits.
 states='' lives='' exits=''
 look() {
     unit_clock
     looked_at=$at
     read_lives
     exits=
-    if ! states=$(unit_states "$1"); then
-        unread=$states states=
-        return 1
-    fi
+    read_states "$1" || return 1
     case $states in *' NRestarts='* | *' SubState=auto-restart'*) ;; *) [ -n "$lives" ] || return 0 ;; esac
     # shellcheck disable=SC2046 # a list of names
     exits=$(clean_exits $(printf '%s\n' "$lives" "$states" | awk '
@@ -170,16 +168,17 @@ unit_clock() {
     return 0
 }
 
-# unsteady_services SETTLE BEFORE [BEGAN]: prints those in $states; see above.
-unsteady_services() {
-    printf '%s\n' "$states" | NOW=$looked_at SETTLE=$1 BEFORE=$2 BEGAN=${3:-} LIVES=$lives EXITS=$exits awk "$unsteady"
+# exec_unsteady SETTLE BEFORE [BEGAN]: prints those in $states; see above.
+exec_unsteady() {
+    exec_with_input "$states" env NOW="$looked_at" SETTLE="$1" BEFORE="$2" BEGAN="${3:-}" LIVES="$lives" EXITS="$exits" awk "$unsteady"
 }
 
-# failing: prints the services in $states that have failed, although systemd doesn't call them so. It still cleans up after
-# their crash, or it has restarted them by itself, and since then they have not stayed up for long enough; see proof.
-failing() {
+# find_failing: sets $failing to the services in $states that have failed, although systemd doesn't call them so. It still cleans up
+# after their crash, or it has restarted them by itself, and since then they have not stayed up for long enough; see proof.
+find_failing() {
+    failing=
     case $states in *' NRestarts='* | *' ActiveState=deactivating'*) ;; *) [ -n "$lives$exits" ] || return 0 ;; esac
-    unsteady_services "${settle:-0}" /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed|due)$/\1/p' | uniq
+    failing=$(exec_unsteady "${settle:-0}" /dev/null | sed -nE 's/^[^ ]* (.*) (restarted|crashed|due)$/\1/p' | uniq)
 }
 
 # say_retried: describes the services in $states that systemd has restarted. Only a switch or a boot sets the count to zero, so
@@ -203,7 +202,7 @@ rest() {
 
 # await_steady SETTLE [ANNOUNCE]: waits until all services of $toplevel are steady, for at most 110 s more than SETTLE: 30 s for
 # a series of retries, 60 s until the last restart, and 20 s in which that must stay up. It doesn't wait for services that were failing before
-# the activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see unit_states.
+# the activation, or that the file $excused names. $scope can name other units to look at than the changed ones; see read_states.
 # Before it waits for a restart, or again after half a minute, it calls the function ANNOUNCE with the seconds, the unit and the reason.
 await_steady() {
     local began last wait_for unit why its_wait service reason
@@ -216,7 +215,7 @@ await_steady() {
     last=$((began + $1 + 110000))
     if [ -s "$users_note" ] || unseen_boot; then [ -z "$(ask_users started)" ] || rest "$1"; fi
     while [ "$at" -lt $last ] && look "${scope:-changed}"; do
-        pending=$(unsteady_services "$1" "${excused:-$baseline_note}" "$began")
+        pending=$(exec_unsteady "$1" "${excused:-$baseline_note}" "$began")
         [ -n "$pending" ] || return 0
         wait_for=0
         while read -r its_wait service reason; do
@@ -238,8 +237,8 @@ END
 
 # started_services: prints the services in $states that run and have started since the note of baseline, with the count of
 # their restarts as restarted takes it. systemd never restarts one that stays active without a process.
-started_services() {
-    printf '%s\n' "$states" | awk '
+started_services() (
+    exec_with_input "$states" awk '
         !/ InvocationID=/ || !/^[^ ]*\.service / { next }
         { run = $0; sub(/.* InvocationID=/, "", run); sub(/ .*/, "", run) }
         !now { before[run]; next }
@@ -247,4 +246,4 @@ started_services() {
             print $1 (match($0, / NRestarts=[0-9]+/) ? substr($0, RSTART + 10, RLENGTH - 10) : "")
         }
     ' "$baseline_note" now=1 -
-}
+)

@@ -72,7 +72,7 @@ func TestUnsteady(t *testing.T) {
 		{"no services", "a.socket " + active + "\nb.timer " + active, ""},
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", unitFunctions+"\nlooked_at=100000\n"+lives+"\nstates='"+tt.states+"'\nunsteady_services 5000 "+note).CombinedOutput()
+			out, err := exec.Command(sh, "-c", unitFunctions+"\nlooked_at=100000\n"+lives+"\nstates='"+tt.states+"'\nexec_unsteady 5000 "+note).CombinedOutput()
 			if diff := cmp.Diff(tt.want, string(out)); diff != "" || err != nil {
 				t.Errorf("%s in %s: %v (-want +got):\n%s", tt.name, sh, err, diff)
 			}
@@ -124,7 +124,7 @@ func TestRestarted(t *testing.T) {
 		"": "",
 	} {
 		for _, sh := range tooltest.Shells(t) {
-			out, err := exec.Command(sh, "-c", unitFunctions+"\ntimeout() { printf '%s' '"+shown+"'; }\nrestarted a b c d.service=2 e.service=2").CombinedOutput()
+			out, err := exec.Command(sh, "-c", unitFunctions+"\ntimeout() { printf '%s' '"+shown+"'; }\nfind_restarted a b c d.service=2 e.service=2; for unit in $restarted; do echo $unit; done").CombinedOutput()
 			if string(out) != want || err != nil {
 				t.Errorf("%q in %s: %q, %v; want %q", shown, sh, out, err, want)
 			}

@@ -1,21 +1,23 @@
 # Reads the states of units, and compares them with those before an activation.
-# uses: say.sh journal.sh stopped.sh steady.sh excuses.sh users.sh notes.sh
-# optional: scope recent - which units to describe; see unit_states
+# uses: say.sh journal.sh stopped.sh steady.sh excuses.sh users.sh notes.sh filter.sh
+# optional: scope recent - which units to describe; see read_states
 # optional: still_starting - set by secondstart.sh
 # optional: journal_is_quiet - set by read_lives
 # optional: log - the file with the switch's output
+# global: states unread - set by read_states
+# global: stirred - set by find_stirred
 
-# unit_states WHICH: prints the units that systemd has loaded, one a line: a name and KEY=VALUE pairs, without empty
-# ones. Fails with the reason when systemd doesn't list them.
+# read_states WHICH: sets $states to the units that systemd has loaded, one a line: a name and KEY=VALUE pairs, without empty
+# ones. When systemd doesn't list them, it fails, and sets $unread to the reason.
 #
 # Describing a unit takes systemd as long as listing them all. So most units have only what the list says. WHICH names
 # those that are described:
 #   recent    services that have just started or reloaded (or in the last $recent minutes), or that start or stop now, and units that wait for their start
 #   changed   also what an activation may have touched since the note of baseline, see choose_units
 #   all       each unit
-unit_states() {
-    local note systems chosen listed names described needy unit
-    note=/dev/null systems=
+read_states() {
+    local note=/dev/null systems='' links listed chosen names described='' needy='' unit
+    states=
     if [ "$1" = changed ] && [ -r "$baseline_note" ]; then
         note=$baseline_note
         read -r systems <"$note"
@@ -23,70 +25,67 @@ unit_states() {
     fi
     # For its journal, systemd keeps a link from each running unit to the id of its start.
     # shellcheck disable=SC2086 # a list of folders
-    chosen=$(
-        {
-            find -H /run/systemd/units $systems -maxdepth 2 -name 'invocation:*' -mmin "-${recent:-0.2}" -printf 'new %f %l\n' -o \
-                -name 'invocation:*' -printf 'run %f %l\n' -o -type l -printf 'file %P %l\n' -o -type f -printf 'file %P %i\n' 2>/dev/null
-            stirred
-            echo 'list follows'
-            list_units 2>/dev/null && echo complete
-        } | WHICH=$1 NOTE=$note LOG=${log:-/dev/null} awk "$choose_units"
-    ) || {
-        # Either there is no awk, and all units are described, or systemd says why there is no list.
-        listed=$(list_units 2>&1) || {
-            printf '%s\n' "${listed:-systemctl gave no answer within 60 s}"
-            return 1
-        }
+    links=$(exec find -H /run/systemd/units $systems -maxdepth 2 -name 'invocation:*' -mmin "-${recent:-0.2}" -printf 'new %f %l\n' -o \
+        -name 'invocation:*' -printf 'run %f %l\n' -o -type l -printf 'file %P %l\n' -o -type f -printf 'file %P %i\n' 2>/dev/null)
+    find_stirred
+    # The second call is for the message, which in the list would pass for units.
+    if ! listed=$(exec_list_units 2>/dev/null) && ! listed=$(exec_list_units 2>&1); then
+        unread=${listed:-systemctl gave no answer within 60 s}
+        return 1
+    fi
+    # Without awk, all units are described.
+    chosen=$(exec_with_input "$links$newline$stirred${newline}list follows$newline$listed" \
+        env WHICH="$1" NOTE="$note" LOG="${log:-/dev/null}" awk "$choose_units") ||
         chosen=$(printf '%s\n' "$listed" | sed 's/ .*//' | tr '\n' ' ')
-    }
     # Bash takes a tenth of a second to cut a text of this length at a pattern.
-    read -r names <<END || { echo "the shell could not keep the list of units; is /tmp full?" && return 1; }
+    read -r names <<END || { unread='the shell could not keep the list of units; is /tmp full?' && return 1; }
 $chosen
 END
-    described=
     # shellcheck disable=SC2086 # a list of names
-    [ -z "$names" ] || described=$(describe_states $names) || {
-        printf '%s\n' "${described:-systemctl gave no answer within 60 s}"
+    if [ -n "$names" ] && ! described=$(exec_describe_states $names); then
+        unread=${described:-systemctl gave no answer within 60 s}
         return 1
-    }
+    fi
     # What needs a service that was away for a moment can fail because of that.
-    needy=
-    [ -z "$described" ] || for unit in $(printf '%s\n' "$described" | sed -nE 's/^(Wanted|Required|Bound|Upheld)By=(.*[.]service.*)/\2/p'); do
+    [ -z "$described" ] || for unit in $(exec_with_input "$described" sed -nE 's/^(Wanted|Required|Bound|Upheld)By=(.*[.]service.*)/\2/p'); do
         case " $names $needy " in *" $unit "*) continue ;; esac
         case $unit in *.service) needy="$needy $unit" ;; esac
     done
     # shellcheck disable=SC2086 # a list of names
-    [ -z "$needy" ] || described="$described$newline$newline$(describe_states $needy)"
+    [ -z "$needy" ] || described="$described$newline$newline$(exec_describe_states $needy)"
     # An empty line separates two units that systemctl shows.
-    printf '%s\n%s' "$chosen" "${described:+$described$newline}" | sed -E -e 1d -e 's/^=//;t' -e '/./{H;$!d;}' -e 'x;s/\n/ /g;s/$/ /' \
-        -e 's/^(.*) Id=([^ ]+) /\2\1 /' -e ':a' -e 's/ [A-Za-z]+=(0|no|none|success)? / /;ta' -e '/ LoadState=not-found /d' -e 's/ $//'
+    states=$(exec_with_input "$chosen${described:+$newline$described}" sed -E -e 1d -e 's/^=//;t' -e '/./{H;$!d;}' -e 'x;s/\n/ /g;s/$/ /' \
+        -e 's/^(.*) Id=([^ ]+) /\2\1 /' -e ':a' -e 's/ [A-Za-z]+=(0|no|none|success)? / /;ta' -e '/ LoadState=not-found /d' -e 's/ $//') && return
+    states='' unread='sed could not read the list of units'
+    return 1
 }
 
-list_units() { timeout 60 systemctl --all --plain --no-legend --no-pager --full list-units; }
+exec_list_units() { exec timeout 60 systemctl --all --plain --no-legend --no-pager --full list-units; }
 
-# stirred: prints the units that were reloaded, or restarted by systemd, a moment ago. Neither a reload nor a restart with
+# find_stirred: sets $stirred to the units that were reloaded, or restarted by systemd, a moment ago. Neither a reload nor a restart with
 # RestartMode=direct renews a unit's link. The journal can lose lines, so those count, too, that await_steady has waited for.
-stirred() {
+find_stirred() {
     local unit
-    for unit in ${awaited:-}; do printf '%s\n' "$unit"; done
-    [ -z "${lives:-}" ] || printf '%s\n' "$lives" | cut -d ' ' -f 1
-    [ "${journal_is_quiet:-}" = yes ] || logged_units 1 "$restart_message" "$reload_message"
+    stirred=
+    for unit in ${awaited:-}; do stirred=$stirred$newline$unit; done
+    [ -z "${lives:-}" ] || stirred=$stirred$newline$(exec_with_input "$lives" cut -d ' ' -f 1)
+    [ "${journal_is_quiet:-}" = yes ] || stirred=$stirred$newline$(exec_logged_units 1 "$restart_message" "$reload_message")
 }
 
-# describe_states UNIT...: what unit_states says of these units, as systemctl prints it.
-describe_states() {
-    describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,Triggers,\
+# exec_describe_states UNIT...: prints what read_states says of these units, as systemctl does.
+exec_describe_states() {
+    exec_describe "Id,LoadState,ActiveState,SubState,Job,InvocationID,Before,WantedBy,RequiredBy,BoundBy,UpheldBy,TriggeredBy,Triggers,\
 ConditionResult,ConditionTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,\
 StateChangeTimestampMonotonic,Type,NotifyAccess,Result,\
 NRestarts,RestartUSec,RestartUSecNext,Transient,RemainAfterExit,ReloadResult,ExecMainStartTimestampMonotonic,ExecMainExitTimestampMonotonic" "$@"
 }
 
-# describe PROPERTIES UNIT...: prints these properties of the units, if there are any.
-describe() {
-    local properties
-    properties=$1
+# exec_describe PROPERTIES UNIT...: becomes a systemctl that prints these properties of the units, if there are any.
+exec_describe() {
+    local properties="$1"
     shift
-    [ $# = 0 ] || timeout 60 systemctl --all --property="$properties" show -- "$@" 2>&1
+    [ $# != 0 ] || exit 0
+    exec timeout 60 systemctl --all --property="$properties" show -- "$@" 2>&1
 }
 
 # choose_units is an awk program. It prints the names of the units to describe on one line, and a line for each of the
@@ -103,6 +102,7 @@ BEGIN {
     while ((getline line < ENVIRON["LOG"]) > 0) 
         for (i = split(line, word, /[ ,]+/); i > 0; i--) if (word[i] ~ /[.]service$/) named[word[i]]
 }
+!NF { next }
 !listing && $1 == "list" {
     listing = 1
     for (file in once) {
@@ -119,7 +119,6 @@ BEGIN {
 }
 !listing && NF == 1 { fresh[$1]; next }
 !listing { unit = substr($2, 12); run[unit] = $3; if ($1 == "new") fresh[unit]; next }
-$1 == "complete" { complete = 1; next }
 $2 == "not-found" || $1 ~ /[.](device|scope|slice)$/ && $3 != "failed" { next }
 {
     template = $1; sub(/@.*[.]/, "@.", template)
@@ -131,9 +130,9 @@ $2 == "not-found" || $1 ~ /[.](device|scope|slice)$/ && $3 != "failed" { next }
     if (chosen) names = names " " $1
     else others = others "\n=" $1 " LoadState=" $2 " ActiveState=" $3 " SubState=" $4 ($1 in run ? " InvocationID=" run[$1] : "")
 }
-END { if (!complete) exit 1; print names others }'
+END { print names others }'
 
-# idle_units is an awk program. It prints the units of unit_states that don't simply run, and these units from the
+# idle_units is an awk program. It prints the units of read_states that don't simply run, and these units from the
 # note of baseline, with those that did not run then. Only a note from before a reboot has the line about init.scope.
 # The note doesn't say what wanted a unit that was down, because describing them all would slow every deploy. The old system's files do.
 # An idle socket whose service is active also gets ServiceRuns=yes.
@@ -170,7 +169,8 @@ units() {
         say states-error "$(printf '%s' "$unread" | head -n 1)"
         return 1
     fi
-    troubled="$(failing) ${still_starting:-}"
+    find_failing
+    troubled="$failing ${still_starting:-}"
     for unit in $troubled; do say failed "$unit"; done
     say_retried
     [ -z "$exits" ] || printf '%s\n' "$exits" | sed -nE 's/(.*) (worker|exited|exited-early)$/worker \1/p'
@@ -179,7 +179,7 @@ units() {
     # shellcheck disable=SC2086 # a list of names
     explain_failures $troubled
     ask_users others
-    printf '%s\n' "$states" | awk "$idle_units" - noted=1 "${1:-/dev/null}"
+    (exec_with_input "$states" awk "$idle_units" - noted=1 "${1:-/dev/null}")
 }
 
 # deaf_sockets: prints the sockets that the switch could not restart, see restart_moved_sockets, and
@@ -214,5 +214,5 @@ has_noted_states() {
 # link that systemd keeps while a unit runs, which costs no process.
 has_ended() {
     [ ! -L "/run/systemd/units/invocation:$1" ] || return 1
-    case $(timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in inactive | failed) ;; *) return 1 ;; esac
+    case $(exec timeout 10 systemctl -P ActiveState show "$1" 2>/dev/null) in inactive | failed) ;; *) return 1 ;; esac
 }

@@ -48,7 +48,7 @@ multi-user.target LoadState=loaded ActiveState=active SubState=active
 	files := map[string]string{
 		"failed-before": "", "log": "reloading the following units: gone.service, named.service\n",
 		"bin/systemctl": "#!/bin/sh\ncase $* in *list-units) cat <<'END' ;;\n" + listed + "END\n*) while [ \"$1\" != -- ]; do shift; done; shift\n" +
-			"for unit; do printf 'Type=simple\\nNRestarts=0\\nId=%s\\nWantedBy=a.target %s\\nLoadState=loaded\\nJob=\\n\\n' \"$unit\" \"$needy\"; done ;; esac\n",
+			"for unit; do printf 'Type=simple\\nNRestarts=0\\nId=%s\\nWantedBy=a.target %s\\nLoadState=loaded\\nJob=\\n\\n' \"$unit\" \"$wanted_by\"; done ;; esac\n",
 		"bin/journalctl": "#!/bin/sh\necho app.service\n", "machine-id": "m1\n", "journal/m1/system.journal": "",
 		"old/etc/systemd/system/same.service": "1", "new/etc/systemd/system/wants/x": "1",
 		"new/etc/systemd/system/edited@.service.d/more.conf": "1",
@@ -94,8 +94,8 @@ multi-user.target LoadState=loaded ActiveState=active SubState=active
 			t.Fatal(err)
 		}
 		for _, sh := range tooltest.Shells(t) {
-			cmd := exec.Command(sh, "-c", functions+"\nlog="+dir+"/log\nunit_states "+tt.which)
-			cmd.Env = append(os.Environ(), "PATH="+dir+"/bin:"+os.Getenv("PATH"), "needy="+tt.needy)
+			cmd := exec.Command(sh, "-c", functions+"\nlog="+dir+"/log\nread_states "+tt.which+` && printf '%s\n' "$states"`)
+			cmd.Env = append(os.Environ(), "PATH="+dir+"/bin:"+os.Getenv("PATH"), "wanted_by="+tt.needy)
 			out, err := cmd.CombinedOutput()
 			if err != nil {
 				t.Errorf("%s in %s: %v", tt.name, sh, err)

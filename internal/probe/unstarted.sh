@@ -12,7 +12,7 @@ for service in $names; do
 done
 # shellcheck disable=SC2086,SC2046 # lists of names
 {
-    services=$(describe Id,ActiveState,Job,InactiveEnterTimestampMonotonic,InactiveExitTimestampMonotonic,TriggeredBy,WantedBy,RequiredBy,BoundBy $units) || exit
+    services=$(exec_describe Id,ActiveState,Job,InactiveEnterTimestampMonotonic,InactiveExitTimestampMonotonic,TriggeredBy,WantedBy,RequiredBy,BoundBy $units) || exit
     printf '%s\n\n' "$services"
-    describe Id,ActiveState $(printf '%s\n' "$services" | sed -n 's/^TriggeredBy=//p')
+    exec_describe Id,ActiveState $(printf '%s\n' "$services" | sed -n 's/^TriggeredBy=//p')
 }

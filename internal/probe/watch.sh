@@ -13,7 +13,7 @@ trouble=$(
 if [ -n "$trouble" ]; then
     units
     failures
-    unsteady_services 0 /dev/null | while read -r _ unit why; do
+    exec_unsteady 0 /dev/null | while read -r _ unit why; do
         case $why in restarted | due) ;; *) continue ;; esac
         printf '%s\n' "$states" | UNIT=$unit WHY=$why awk '$1 == ENVIRON["UNIT"] && match($0, / InvocationID=[^ ]*/) {
             print (ENVIRON["WHY"] == "due" ? "restart-due" : "up-again"), $1, substr($0, RSTART + 14, RLENGTH - 14)

@@ -4,7 +4,7 @@
 #
 # uses: switch.sh
 # uses: probe/jobs.sh probe/journal.sh probe/started.sh probe/systems.sh probe/units.sh
-# input: toplevel - the system
+# input: toplevel log - the system, and the run's output
 # global: system_before links_before - set by note_services
 
 # note_services: notes before a switch which system runs, and the links that systemd keeps for running services.
@@ -18,7 +18,7 @@ note_services() {
 started_before() {
     local time="$1"
     shift
-    describe Id,ActiveState,InactiveExitTimestampMonotonic "$@" | TIME=$time awk "$read_properties"'
+    exec_describe Id,ActiveState,InactiveExitTimestampMonotonic "$@" | TIME=$time awk "$read_properties"'
         is["ActiveState"] ~ /^(activ|re)/ && is["InactiveExitTimestampMonotonic"] + 0 < ENVIRON["TIME"] + 0 { print is["Id"] }'
 }
 
@@ -34,7 +34,7 @@ would_restart() {
 # shellcheck disable=SC2046,SC2086 # lists of names
 restart_early_starters() {
     local loaded="$2" stopped started='' early reactivated unit kept='' removed=''
-    stopped=$(switch_output | stopped_by_switch)
+    stopped=$(exec_stopped_by_switch "$log" "$log_start")
     for unit in /run/systemd/units/invocation:*.service; do
         case $links_before in *"$unit "*) ;; *) started="$started ${unit#*:}" ;; esac
     done

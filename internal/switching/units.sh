@@ -16,7 +16,7 @@ activate_system() {
     [ $progressed = yes ] || printf '%s\n' "$began" "$states" 2>/dev/null >"$dir/$name.before"
     note_inputs "$began" 9>&-
     # A switch doesn't run agenix's unit again, although the host may have got its key meanwhile.
-    if [ -e "$toplevel/etc/systemd/system/$agenix" ] && [ -n "$(missing_secrets)" ]; then echo $agenix | add_to_list restart; fi
+    if [ -e "$toplevel/etc/systemd/system/$agenix" ] && lacks_secrets; then echo $agenix | add_to_list restart; fi
     link_before=$(current_link)
     note_services
     run_switch exec_switch test
@@ -28,7 +28,8 @@ activate_system() {
     return "$switch_status"
 }
 
-note_sockets() { active_sockets >"$dir/sockets"; }
+# note_sockets: becomes systemctl, so call it in the background.
+note_sockets() { exec_list_sockets >"$dir/sockets"; }
 
 # current_link: identifies the link to the running system. Each activation makes a new one.
 current_link() { [ ! -L /run/current-system ] || stat -c '%i %z' /run/current-system; }
@@ -58,7 +59,7 @@ plan_unloaded_units() {
     # An interrupted switch has left its lists.
     [ -s /run/nixos/start-list ] && return 0
     read -r old _ <"$baseline_note"
-    unit_states all | sed -n 's/^\([^ ]*\) .* ActiveState=active.* InvocationID=\([^ ]*\).*/\1 \2/p' | while read -r unit run; do
+    (read_states all && printf '%s\n' "$states") | sed -n 's/^\([^ ]*\) .* ActiveState=active.* InvocationID=\([^ ]*\).*/\1 \2/p' | while read -r unit run; do
         # For sockets see restart_moved_sockets.
         case $unit in *.target | *.mount | *.automount | *.swap | *.socket) continue ;; esac
         if grep -q " InvocationID=$run" "$baseline_note" || serves_connection "$unit"; then continue; fi
@@ -70,19 +71,19 @@ plan_unloaded_units() {
     printf 'deploy-ssh: systemd refused to load the new units; the next switch starts them and restarts these: %s\n' "$(tr '\n' ' ' </run/nixos/restart-list)"
 }
 
-active_sockets() { timeout 30 systemctl --plain --no-legend --no-pager --full --show-types list-sockets 2>/dev/null; }
+exec_list_sockets() { exec timeout 30 systemctl --plain --no-legend --no-pager --full --show-types list-sockets 2>/dev/null; }
 
-# socket_addresses LIST: prints a line "ADDRESS TYPE UNIT" for each address in a list of active_sockets. What a socket triggers is
+# socket_addresses LIST: prints a line "ADDRESS TYPE UNIT" for each address in a list of exec_list_sockets. What a socket triggers is
 # left out, because that changes with each connection.
 socket_addresses() { printf '%s\n' "$1" | sed -n 's/  */ /g;s/\( [^ ]*\.socket\) .*/\1/p'; }
 
-# restart_moved_sockets BEFORE TIME: restarts sockets whose addresses have changed since active_sockets printed
+# restart_moved_sockets BEFORE TIME: restarts sockets whose addresses have changed since exec_list_sockets printed
 # BEFORE, when unit_clock gave TIME. When systemd loads its units it closes the old addresses, but it opens the new
 # ones only when the socket starts. It calls the socket active all the while, so a switch leaves it alone. A socket
 # can't start while its service runs, so that restarts too, unless it serves one connection. If the service forbids that, this makes a note.
 restart_moved_sockets() {
     local before after
-    after=$(active_sockets)
+    after=$(exec_list_sockets)
     [ "$1" != "$after" ] || return 0
     before=$(socket_addresses "$1")
     after=$(socket_addresses "$after")
