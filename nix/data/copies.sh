@@ -1,6 +1,7 @@
 # Functions that make a copy in a work folder, and put it in place when it is whole. Only the work folder is ever deleted.
 # input: state
 # global: work - the work folder; the copy is $work/data
+# global: source_size - in kB; set by check_room
 
 # check_links PATH: root must not follow a link that the service could have made.
 check_links() {
@@ -42,12 +43,15 @@ $points
 END
 }
 
+# size_of FOLDER: prints it in kB. Files may come and go meanwhile.
+size_of() { du -sk "$1" 2>/dev/null | cut -f 1; }
+
 # check_room SOURCE TARGET: asks for a twentieth more than the files take now.
 check_room() {
     local earlier needed free disk="$2"
     until [ -d "$disk" ]; do disk=$(dirname "$disk"); done
-    needed=$(du -sk "$1" 2>/dev/null | cut -f 1) || : # a running service deletes files meanwhile
-    needed=$((needed + needed / 20))
+    source_size=$(size_of "$1")
+    needed=$((source_size + source_size / 20))
     free=$(($(stat -f -c '%a * %S' "$disk") / 1024))
     [ "$free" -lt "$needed" ] || return 0
     for earlier in "$(sibling "$2" rolled-back-)"*; do

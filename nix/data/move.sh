@@ -1,6 +1,7 @@
 # Moves a service's data.
 # input: from to services
 # global: source target - from and to, without links
+# global: reporter - the process of report_progress
 
 # private_target: prints where systemd will keep the new folder, if the service gets it as a DynamicUser.
 private_target() {
@@ -66,17 +67,35 @@ leave_out_stale_settings() {
     done
 }
 
+# report_progress STEP COPY SIZE: says how far the copy has got, every ten seconds, for as long as the process STEP runs.
+report_progress() {
+    while sleep 10 && kill -0 "$1" 2>/dev/null; do
+        say "copied $(($(size_of "$2") / 1024)) of $(($3 / 1024)) MB"
+    done
+}
+
+# stop_helpers: ends report_progress. timeout passes the signal on to its children.
+stop_helpers() {
+    [ -z "${reporter:-}" ] || kill "$reporter" 2>/dev/null || :
+    reporter=
+}
+
+# copy_files: the service is down meanwhile, so the two looks at its folder run beside other work.
 copy_files() {
-    local before after advice="Add what writes there to the list in \`service\`, and try again."
+    local syncer advice="Add what writes there to the list in \`service\`, and try again."
     check_no_writer "$source" "$advice"
-    before=$(listing "$source")
     say "copying $source to $target"
     make_work_folder
+    timeout 12h sh -e "$state/program" report_progress $$ "$work/data" "${source_size:-0}" &
+    reporter=$!
     cp -a --preserve=xattr -T "$source" "$work/data"
-    after=$(listing "$source")
-    [ "$before" = "$after" ] || fail "$from has changed during the copy. $advice"
+    sync -f "$work" &
+    syncer=$!
+    [ "$(cat "$state/listing")" = "$(listing "$source")" ] || fail "$from has changed during the copy. $advice"
     leave_out_stale_settings
-    relink_copy "$from" "$source"
+    if [ "$from" = "$source" ]; then relink_copy "$source"; else relink_copy "$from" "$source"; fi
+    wait $syncer
+    stop_helpers
 }
 
 # describe_move: prints the lines of the receipt. Units that the switch doesn't change can't tell the two systems apart.
@@ -87,7 +106,7 @@ describe_move() {
 }
 
 move_service_data() {
-    local unit
+    local unit lister
     begin_step
     find_folders
     if ! move_is_due "$target"; then
@@ -104,7 +123,10 @@ move_service_data() {
 
     # The service could change anything until it had stopped.
     find_folders
+    listing "$source" >"$state/listing" &
+    lister=$!
     check_target
+    wait $lister
     if is_copied; then
         reuse_copy "$target" "$(describe_move)"
         say "$target already has a complete copy"
