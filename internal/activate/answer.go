@@ -233,11 +233,8 @@ func describeWait(line string) string {
 			return fmt.Sprintf("waiting to see if %s stays up after its restart", unit)
 		}
 	}
-	return Settling
+	return message.Settling
 }
-
-// Settling describes the usual wait after an activation, which is for no service in particular.
-const Settling = "waiting for the services to settle"
 
 // over reports whether the run is known to be over, or the host has stopped following it.
 func (a *answer) over() bool {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/danger"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
@@ -132,7 +133,8 @@ func offerUndo(out *output, verb pipeline.Verb, goal job.Goal, results []report.
 	var losses []danger.Danger
 	failed, rebooted := false, false
 	for _, r := range results {
-		failed = failed || (!r.Verdict.Good() && r.Verdict != verdict.Skipped)
+		isLeftOut := r.Verdict == verdict.Skipped || advice.IsRefusedByFreeze(r) // that says nothing against the new system
+		failed = failed || (!r.Verdict.Good() && !isLeftOut)
 		rebooted = rebooted || r.Rebooted
 		returned := r.Verdict.Is(verdict.Undone) && len(r.Profiles) == 0
 		canBeUndone := r.Verdict != verdict.Updated && r.Verdict != verdict.NoLogin // a rollback needs a login

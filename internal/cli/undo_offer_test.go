@@ -23,3 +23,17 @@ func TestNoRollbackIsOfferedWithoutALogin(t *testing.T) {
 		t.Errorf("it offers %+v, want only web", offer)
 	}
 }
+
+func TestAFreezeIsNoReasonToUndoOtherHosts(t *testing.T) {
+	out := &output{}
+	out.call.Reaches = true
+	frozen := report.Result{Node: "db", Verdict: verdict.Refused, HostChanged: verdict.No, Commands: []report.Command{{Purpose: "lift"}}}
+	switched := report.Result{Node: "web", Verdict: verdict.Switched, HostChanged: verdict.Yes}
+	if offer := offerUndo(out, pipeline.Apply, job.GoalSwitch, []report.Result{frozen, switched}); offer != nil {
+		t.Errorf("it offers %+v", offer)
+	}
+	degraded := report.Result{Node: "mail", Verdict: verdict.Degraded, HostChanged: verdict.Yes}
+	if offer := offerUndo(out, pipeline.Apply, job.GoalSwitch, []report.Result{frozen, switched, degraded}); offer == nil {
+		t.Error("another host has failed, but it offers nothing")
+	}
+}

@@ -20,6 +20,7 @@ func (w *Worker) addPreparations(c *danger.Change) {
 		}
 	}
 	c.Modules = danger.ModulesOf(plan.Node)
+	c.Modules.MayLackLibrary = plan.Source != nil && !plan.Source.HasLibrary
 	for i, line := range c.Modules.Moves {
 		c.Modules.Moves[i].IsDue = states[line.Step] == steps.Runs
 		c.Modules.Moves[i].MayBeDue = states[line.Step] == steps.Later

@@ -51,7 +51,7 @@ func (s *stepper) readSteady(ctx context.Context, system string) (host.Host, err
 // review reads the host after the last step.
 func (s *stepper) review(ctx context.Context) {
 	if !s.Record.Plan().Node.NoSystem {
-		s.Log.Meter(report.Review, "waiting for the services to settle")
+		s.Log.Meter(report.Review, message.Settling)
 	}
 	var now host.Host
 	err := s.watch(ctx, steps.After)

@@ -136,7 +136,7 @@ func (s *supply) abandon() record.Note {
 	<-c.done
 	switch copied, ended := c.copied.(record.Copied); {
 	case ended && copied.Failure == nil:
-		return "the closure was copied before the node's turn and stays in the host's store until it is collected as garbage"
+		return message.CopiedAhead + " and stays in the host's store until it is collected as garbage"
 	case copied.Sent != nil:
 		return "a copy of the closure had begun before the node's turn and was stopped; paths that have arrived stay in the host's store until they are collected as garbage"
 	}

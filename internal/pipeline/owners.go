@@ -16,6 +16,9 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict/lastchange"
 )
 
+// libraryInput is the name of the flake input that the lines in our advice use.
+const libraryInput = "deploy-ssh"
+
 // readSource finds out who deploys the nodes, and from which revision. It comes before their systems are evaluated: a node
 // that has one by then got it from --store-path.
 func (p *Pipeline) readSource(ctx context.Context) error {
@@ -25,6 +28,7 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 	if p.Flake != nil {
 		p.checkout.Dir, s.Repository = p.Flake.Revision.Repository, p.Flake.Revision.Repository
 		ref = p.Flake.GitRef
+		s.HasLibrary = p.Flake.HasInput(libraryInput)
 		revision := p.checkout.Complete(ctx, p.Flake.Revision.Revision)
 		for _, n := range p.Nodes {
 			if n.Toplevel.IsZero() {

@@ -19,7 +19,8 @@ import (
 )
 
 // labels has the words for people where they differ from a purpose, which scripts may depend on.
-var labels = map[string]string{"again": "retry", "go back": "roll back", "look": "inspect", "make room": "clean up", "longer": "or wait", "protect": "fix"}
+var labels = map[string]string{"again": "retry", "go back": "roll back", "look": "inspect", "make room": "clean up", "longer": "or wait", "protect": "fix",
+	"freeze": "to block further deploys"}
 
 // Label says in a word or two what the command is for.
 func (c Command) Label() string { return cmp.Or(labels[c.Purpose], c.Purpose) }

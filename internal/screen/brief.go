@@ -160,12 +160,7 @@ func (b Brief) important(said string) (lines []string) {
 // others lists the nodes that have changed, and those that the run has left out.
 func (b Brief) others() (lines []string) {
 	rest := slices.DeleteFunc(slices.Clone(b.Results), func(r report.Result) bool { return isOwnFailure(r) || r.Verdict == verdict.Unchanged })
-	what := func(r report.Result) string {
-		if r.Rebooted {
-			return VerdictWord(r.Verdict, r.Rollback) + " and rebooted"
-		}
-		return VerdictWord(r.Verdict, r.Rollback)
-	}
+	what := func(r report.Result) string { return VerdictWord(r.Verdict, r.Rollback) + andRebooted(r) }
 	for _, group := range report.GroupBy(rest, what) {
 		line := what(group[0]) + ": " + report.Some(report.NodesOf(group))
 		if group[0].Verdict == verdict.NotStarted {

@@ -43,7 +43,7 @@ func (all Dangers) Text(on Layout) string {
 		}
 		if d.Advice != "" && !d.Accepted && !advised[d.Advice] && on.brevity < terse {
 			advised[d.Advice] = true
-			b.WriteString(Flow(under, d.Advice, under, on.prose()))
+			b.WriteString(on.Advice(under, d.Advice, under))
 		}
 	}
 	return b.String()

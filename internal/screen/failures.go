@@ -68,7 +68,7 @@ func (s Layout) failure(group, below []report.Result) string {
 	// One command only runs again; several are the verdict's advice, filled in. A command that removes a key needs its warning.
 	general := len(commands) == 0 || (s.brevity < terse && len(commands) == 1)
 	if r.Next != "" && !s.clips(r) && (s.brevity == long || r.Verdict == verdict.HostKeyRefused || general || r.Next != r.Verdict.Row().Next) {
-		text += Flow(label("next"), r.Next, label(""), s.prose())
+		text += s.Advice(label("next"), r.Next, label(""))
 	}
 	text += s.commands(commands, below)
 	if log := logOf(group); log != "" && s.brevity < terse {
@@ -117,12 +117,21 @@ func (s Layout) labeller(commands [][]report.Command) func(word string) string {
 	return func(word string) string { return s.under() + Padded(report.Printable(word), width+2) }
 }
 
-// tagged reports whether a few words beside the verdict say what became of the host. Otherwise [screen.hostState] does.
-func (s Layout) tagged() bool { return s.brevity == long || s.brevity >= terse }
+// verdictSaysAll reports whether the host's state is only what its verdict implies: that nothing has happened to it.
+func verdictSaysAll(r report.Result) bool {
+	return r.HostChanged == verdict.No && r.Verdict.Row().HostChanged == verdict.No
+}
 
-// hostState says what became of a failed node's host; empty if the summary has no room for it.
+// tagged reports whether a few words beside the verdict say what became of the host. Otherwise [Layout.hostState] does.
+func (s Layout) tagged(r report.Result) bool {
+	return s.brevity == long || s.brevity >= terse || verdictSaysAll(r)
+}
+
+// hostState says what became of a failed node's host; empty if the words beside the verdict say it, or the summary has no room.
 func (s Layout) hostState(r report.Result) string {
 	switch {
+	case verdictSaysAll(r):
+		return ""
 	case s.brevity == long:
 		return r.Meaning
 	case s.brevity >= terse && (len(r.Commands) > 0 || r.HostChanged == verdict.No):
@@ -243,7 +252,7 @@ func (s Layout) reasons(group []report.Result) string {
 			text += s.shorten(group[0], s.trace(nodes, group[first].Reason.Whole()))
 		}
 		word := s.verdict(v)
-		if change := changeOf(group[0]); change != "" && s.tagged() {
+		if change := changeOf(group[0]); change != "" && s.tagged(group[0]) {
 			word += " (" + change + ")"
 		}
 		names := strings.TrimSuffix(Flow("", s.list(nodes), "", s.Width), "\n")

@@ -23,7 +23,7 @@ func TestOneErrorOfManyNodes(t *testing.T) {
 	if err := text.Handle(report.Record{Summary: &report.Summary{}}); err != nil {
 		t.Fatal(err)
 	}
-	if n := strings.Count(errs.String(), "shared.nix"); n != 0 || !strings.Contains(errs.String(), "\nc: eval-failed: error: undefined variable 'x'\n") {
+	if n := strings.Count(errs.String(), "shared.nix"); n != 0 || !strings.Contains(errs.String(), "error: undefined variable 'x'\nb: eval-failed: same as a\nc: eval-failed: same as a\n") {
 		t.Errorf("said %d times:\n%s", n, errs.String())
 	}
 	if n := strings.Count(out.String(), "shared.nix"); n != 1 || !strings.Contains(out.String(), "\na, b, c  eval-failed ") {

@@ -159,7 +159,7 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	for _, r := range t.results {
 		r = forPublic(r)
 		revisions = append(revisions, r.Revision)
-		rows = append(rows, []string{r.Node, VerdictWord(r.Verdict, r.Rollback), generations(r), duration(r.Seconds)})
+		rows = append(rows, []string{r.Node, VerdictWord(r.Verdict, r.Rollback) + andRebooted(r), generations(r), duration(r.Seconds)})
 		for _, p := range r.Profiles {
 			rows = append(rows, []string{profileLabel(p, r.Node), VerdictWord(p.Verdict, r.Rollback), profileGenerations(p), ""})
 		}
@@ -188,8 +188,7 @@ func (t *Text) resultsMarkdown(sum report.Summary) string {
 	for _, d := range details {
 		blocks = append(blocks, Collapsed(NodeSpans(d.Nodes), "", d.text, false))
 	}
-	sum.FailedBy = report.GroupByVerdict(t.results)
-	title := endingWith(len(t.results), len(t.results)-len(failed), Done(t.goal), sum, SomeNodes)
+	title := endingOfDeploy(t.results, Done(t.goal), sum, SomeNodes)
 	text, _ := MarkdownComment("### deploy-ssh: "+MarkdownText(title)+"\n\n"+dangersOf(t.results).Markdown()+CacheWarning(sum)+RevisionLine(revisions)+MarkdownTable(rows), blocks, LongestComment)
 	return text
 }

@@ -3,11 +3,13 @@ package screen
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -29,7 +31,9 @@ type shown struct {
 	notes []string
 	// longBuilds are the builds that have had their line in a log.
 	longBuilds []string
-	ended      bool
+	// saidSettling is set once the wait for services has had its line.
+	saidSettling bool
+	ended        bool
 }
 
 func (t *Text) shownOf(node string) *shown {
@@ -62,9 +66,10 @@ func (t *Text) announce(a report.Announce) {
 	switch {
 	case t.brief(), t.onlyBuilds():
 		return
-	case !t.several():
+	case !t.several() && t.CI != nil: // the group's title is its line
 		t.CI.fold(a.Time, text)
-	case alone: // groups can't overlap
+		return
+	case t.several() && alone: // groups can't overlap
 		t.CI.fold(a.Time, "several nodes at once")
 	}
 	t.say("", "%s", text)
@@ -107,8 +112,10 @@ func (t *Text) progress(p report.Progress) {
 	case p.Meter && p.Total > 0 && p.Done == 0: // an evaluation that has only begun is no news for a log
 	case !p.RollbackAt.IsZero(), p.Transient && t.brief():
 	case p.Meter && p.Time.Sub(s.metered) < meterInterval:
+	case p.Text == message.Settling && s.saidSettling:
 	case p.Meter:
 		s.metered = p.Time
+		s.saidSettling = s.saidSettling || p.Text == message.Settling
 		t.say(p.Node, "%s", p.Text)
 	case t.brief() && isRoutine(p):
 		s.held = append(s.held[max(0, len(s.held)+1-heldLines):], p.Text)
@@ -132,15 +139,44 @@ func outputExplains(v verdict.Verdict, reason string) bool {
 	return false
 }
 
-// annotate puts a failure on the page of a CI job.
+// annotation is a failure for the page of a CI job.
+type annotation struct {
+	node, verdict string
+	reason        message.Text
+}
+
+// annotate keeps a failure for [Text.writeAnnotations].
 func (t *Text) annotate(node string, v verdict.Verdict, reason message.Text) {
-	if v.Good() || v.Row().Class == verdict.Neither {
+	if t.CI == nil || v.Good() || v.Row().Class == verdict.Neither {
 		return
 	}
 	if byNix(v) {
 		reason = message.Of(storeHash.ReplaceAllString(report.Causes(v, reason.Public())[0], ""))
 	}
-	t.CI.Annotate(node+": "+VerdictWord(v, t.rollback), reason)
+	t.annotations = append(t.annotations, annotation{node, VerdictWord(v, t.rollback), reason})
+}
+
+// writeAnnotations shows each failure once, with all nodes that have it. GitHub shows only ten for a step.
+func (t *Text) writeAnnotations() {
+	failure := func(a annotation) string { return a.verdict + "\n" + headline(public(a.reason).Public()) }
+	for _, same := range report.GroupBy(t.annotations, failure) {
+		nodes := lists.Map(same, func(a annotation) string { return a.node })
+		t.CI.Annotate(SomeNodes(nodes)+": "+same[0].verdict, same[0].reason)
+	}
+	t.annotations = nil
+}
+
+// unlessSaid returns the reason for a node's line, or the name of an earlier node whose line has the same verdict and reason.
+func (t *Text) unlessSaid(node string, v verdict.Verdict, reason string) string {
+	if reason == "" || v.Good() || t.Verbose {
+		return reason
+	}
+	key := string(v) + "\n" + reason
+	if i := slices.IndexFunc(t.endings, func(s Shared) bool { return s.Key == key }); i >= 0 {
+		return "same as " + t.endings[i].Nodes[0]
+	}
+	t.endings = Share(t.endings, node, key, reason)
+	return reason
 }
 
 // finished shows once how a node ended. The summary has the rest of the reason.
@@ -163,7 +199,7 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 			t.quote(node, line)
 		}
 	}
-	reason = headline(reason)
+	reason = t.unlessSaid(node, v, headline(reason))
 	switch word := VerdictWord(v, t.rollback); {
 	case v.Row().Class == verdict.Neither && t.brief(): // they would push the failure that stopped the run off the screen
 	case v.Good() && t.onlyBuilds():

@@ -7,10 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestWhileItRuns(t *testing.T) {
@@ -24,6 +25,10 @@ func TestWhileItRuns(t *testing.T) {
 	printed := func(phase report.PhaseName) report.Record {
 		return report.Record{Progress: &report.Progress{Node: "a", Phase: phase, Text: string(phase), FromHost: true}}
 	}
+	settling := func(after time.Duration) report.Record {
+		return report.Record{Progress: &report.Progress{Time: at.Add(after), Node: "a", Text: message.Settling, Meter: true}}
+	}
+	summary := report.Record{Summary: &report.Summary{}}
 	const a, b = "deploy-ssh: [1/2] a: deploying s to h\n", "deploy-ssh: [1/2] b: deploying s to h\n"
 	for _, tt := range []struct {
 		name, ci      string
@@ -40,16 +45,22 @@ func TestWhileItRuns(t *testing.T) {
 		{name: "output that was asked for stays", live: true, records: []report.Record{printed(report.DryActivate), printed(report.Switch), printed(report.After)}, want: "a | dry-activate\na | after\n"},
 		{name: "verbose", live: true, verbose: true, records: []report.Record{turn("a", false), printed(report.Switch)}, want: a + "a | switch\n"},
 		{
-			name: "GitHub", ci: "GITHUB_ACTIONS", records: []report.Record{turn("a", false), end("a", verdict.Degraded, "1%0A\nlog")},
-			want: "::group::[1/2] a: deploying s to h\n" + a + "::endgroup::\na: degraded: 1%0A\n::error title=a%3A degraded::1%250A\n",
+			name: "GitHub", ci: "GITHUB_ACTIONS", records: []report.Record{turn("a", false), end("a", verdict.Degraded, "1%0A\nlog"), summary},
+			want: "::group::[1/2] a: deploying s to h\n::endgroup::\na: degraded: 1%0A\n::error title=a%3A degraded::1%250A\n",
 		},
 		{
+			name: "hosts share a reason", ci: "GITHUB_ACTIONS",
+			records: []report.Record{end("a", verdict.Refused, "frozen"), end("b", verdict.Refused, "full"), end("c", verdict.Refused, "frozen"), summary},
+			want:    "a: refused: frozen\nb: refused: full\nc: refused: same as a\n::error title=a%2C c%3A refused::frozen\n::error title=b%3A refused::full\n",
+		},
+		{name: "the wait for services is news once", records: []report.Record{settling(0), settling(time.Minute)}, want: "a: " + message.Settling + "\n"},
+		{
 			name: "several at once", ci: "GITHUB_ACTIONS", records: []report.Record{turn("a", false), turn("b", false), end("a", verdict.Switched, ""), end("b", verdict.Switched, "")},
-			want: "::group::[1/2] a: deploying s to h\n" + a + "::endgroup::\n::group::several nodes at once\n" + b + "a: switched\n::endgroup::\nb: switched\n",
+			want: "::group::[1/2] a: deploying s to h\n::endgroup::\n::group::several nodes at once\n" + b + "a: switched\n::endgroup::\nb: switched\n",
 		},
 		{
 			name: "GitLab", ci: "GITLAB_CI", records: []report.Record{turn("a", false), end("a", verdict.Degraded, "")},
-			want: "\x1b[0Ksection_start:7:deploy_ssh_1[collapsed=true]\r\x1b[0K[1/2] a: deploying s to h\n" + a + "\x1b[0Ksection_end:7:deploy_ssh_1\r\x1b[0K\na: degraded\n",
+			want: "\x1b[0Ksection_start:7:deploy_ssh_1[collapsed=true]\r\x1b[0K[1/2] a: deploying s to h\n\x1b[0Ksection_end:7:deploy_ssh_1\r\x1b[0K\na: degraded\n",
 		},
 	} {
 		var log strings.Builder

@@ -46,10 +46,12 @@ type Layout struct {
 	// These are those of [Text].
 	longForm, home, goal string
 	rollback, verbose    bool
+	// isTerminal stays false for a log that gets a width for its prose.
+	isTerminal bool
 }
 
 func (t *Text) layout() Layout {
-	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home, goal: t.goal, rollback: t.rollback, verbose: t.Verbose}
+	return Layout{Width: t.Width, Colours: t.OutColours, longForm: t.LongForm, home: t.Home, goal: t.goal, rollback: t.rollback, verbose: t.Verbose, isTerminal: t.Width > 0}
 }
 
 // resultsText is the summary of a deploy. A terminal gets the fullest short form that fits a small
@@ -104,8 +106,7 @@ func (s Layout) summary(results []report.Result, done string, sum report.Summary
 	}
 	parts = append(parts, dangersOf(results).Text(s))
 	parts = append(parts, s.undoOffer(sum.Undo))
-	sum.FailedBy = report.GroupByVerdict(results)
-	end, between := endingWith(len(results), len(good), done, sum, list), "\n"
+	end, between := endingOfDeploy(results, done, sum, list), "\n"
 	if s.goal == report.GoalDryActivate && len(bad) == 0 {
 		end += "; nothing has changed"
 	}
@@ -142,7 +143,11 @@ func (s Layout) prose() int { return cmp.Or(s.Width, 80) }
 func (s Layout) table(results []report.Result) string {
 	rows := [][]string{{"NODE", "VERDICT", "GENERATION", "TIME"}}
 	for _, r := range results {
-		rows = append(rows, []string{r.Node, s.verdict(r.Verdict), generations(r), duration(r.Seconds)})
+		row := []string{r.Node, s.verdict(r.Verdict), generations(r), duration(r.Seconds)}
+		if r.Rebooted {
+			row = append(row, "rebooted")
+		}
+		rows = append(rows, row)
 		for _, p := range r.Profiles {
 			rows = append(rows, []string{profileLabel(p, r.Node), s.verdict(p.Verdict), profileGenerations(p), profileCaveat(p)})
 		}
@@ -180,14 +185,22 @@ func (s Layout) successes(good []report.Result) string {
 // foldedSuccesses names the good nodes of one verdict together.
 func (s Layout) foldedSuccesses(good []report.Result) string {
 	var b strings.Builder
-	for _, same := range report.GroupBy(good, func(r report.Result) verdict.Verdict { return r.Verdict }) {
-		head := fmt.Sprintf("%d %s: ", len(same), s.verdict(same[0].Verdict))
+	for _, same := range report.GroupBy(good, func(r report.Result) string { return string(r.Verdict) + andRebooted(r) }) {
+		head := fmt.Sprintf("%d %s%s: ", len(same), s.verdict(same[0].Verdict), andRebooted(same[0]))
 		b.WriteString(Flow(head, SomeNodes(report.NodesOf(same)), "  ", s.Width))
 	}
 	if s.brevity < terse {
 		b.WriteString(s.sharedChanges(good))
 	}
 	return b.String()
+}
+
+// andRebooted follows a verdict, which doesn't say whether the host has rebooted.
+func andRebooted(r report.Result) string {
+	if r.Rebooted {
+		return " and rebooted"
+	}
+	return ""
 }
 
 // notes shows each note once. Below the nodes' own line, which under indents, it names the nodes only if some

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/host"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap"
 	"github.com/deploy-ssh/deploy-ssh/internal/nodemap/settings"
@@ -69,6 +70,9 @@ type Text struct {
 	frozen    []report.Frozen
 	history   *report.FleetHistory
 	dryRun    *report.DryRun
+	// endings are the verdicts and reasons that have had their line, and annotations those that wait for the summary.
+	endings     []Shared
+	annotations []annotation
 	// saidBuildsGoOn keeps the advice after a failed build from being repeated.
 	saidBuildsGoOn bool
 	// failed is the first error of a write.
@@ -138,6 +142,7 @@ func (t *Text) Handle(r report.Record) error {
 	case r.Summary != nil && len(t.commands) > 0:
 		t.execEnding(*r.Summary)
 	case r.Summary != nil:
+		t.writeAnnotations()
 		t.write(t.Out, t.summary(*r.Summary))
 	}
 	return t.failed
@@ -177,7 +182,9 @@ func (t *Text) result(r report.Result) {
 		}
 		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note message.Text) bool { return !slices.Contains(shown, note.Whole()) })
 	} else if !t.Verbose { // the other routine notes may explain a failure
-		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note message.Text) bool { return strings.HasPrefix(note.Whole(), message.ProbedAgain) })
+		r.Notes = slices.DeleteFunc(slices.Clone(r.Notes), func(note message.Text) bool {
+			return strings.HasPrefix(note.Whole(), message.ProbedAgain) || strings.HasPrefix(note.Whole(), message.CopiedAhead)
+		})
 	}
 	t.rollback = t.rollback || r.Rollback
 	t.results = append(t.results, r)
@@ -213,6 +220,15 @@ func (t *Text) summary(s report.Summary) string {
 // ending says how many nodes are what, such as "built", and names the others.
 func ending(total, good int, what string, s report.Summary) string {
 	return endingWith(total, good, what, s, func(nodes []string) string { return strings.Join(nodes, ", ") })
+}
+
+// endingOfDeploy is the last line for these results. A freeze is somebody's decision, so it doesn't call those hosts failed.
+func endingOfDeploy(results []report.Result, what string, s report.Summary, list func([]string) string) string {
+	good := lists.Filter(results, func(r report.Result) bool { return r.Verdict.Good() })
+	frozen := report.NodesOf(lists.Filter(results, advice.IsRefusedByFreeze))
+	s.FailedBy = report.GroupByVerdict(results)
+	s.Failed = lists.Without(s.Failed, frozen)
+	return endingWith(len(results), len(good), what, s, list) + clause("frozen:", list(frozen))
 }
 
 // endingWith is [ending] with another way to list nodes.

@@ -263,18 +263,30 @@ func (a Assessment) BrokenUnits() []string {
 }
 
 // DescribeFailure says in a few words how the last deploy or rollback has failed.
-func DescribeFailure(f *host.Failure) string {
+func (a Assessment) DescribeFailure(f *host.Failure) string {
 	switch v := Verdict(f.Verdict); {
 	case f.Step != "":
 		return fmt.Sprintf("the step %q failed in the last deploy", f.Step)
 	case f.Snippet != "":
 		return fmt.Sprintf("the activation snippet '%s' failed in the last deploy", f.Snippet)
 	case len(f.Units) > 0:
-		return strings.Join(f.Units, ", ") + " failed in the last deploy"
+		return describeFailedUnits(f.Units, slices.Concat(a.Damage.Unreloaded, a.Damage.Refused)) + " in the last deploy"
 	case v == RolledBack || v == NoLogin:
 		return "no SSH login succeeded after the last deploy"
 	}
 	return fmt.Sprintf("the last deploy ended as %q", f.Verdict)
+}
+
+// describeFailedUnits says what went wrong with these units. One whose reload has failed still runs.
+func describeFailedUnits(units, unreloaded []string) string {
+	var parts []string
+	if failed := lists.Without(units, unreloaded); len(failed) > 0 {
+		parts = append(parts, strings.Join(failed, ", ")+" failed")
+	}
+	if running := lists.Intersect(units, unreloaded); len(running) > 0 {
+		parts = append(parts, strings.Join(running, ", ")+" could not be reloaded")
+	}
+	return strings.Join(parts, ", and ")
 }
 
 // HasKernelParts reports whether the parts of a system that wait for a reboot include one that a driver depends on.

@@ -365,11 +365,13 @@ func TestDescribeEachFailure(t *testing.T) {
 		{host.Failure{Step: "warm", Snippet: "users"}, `the step "warm" failed in the last deploy`},
 		{host.Failure{Snippet: "users", Units: []string{"a"}}, "the activation snippet 'users' failed in the last deploy"},
 		{host.Failure{Units: []string{"a", "b"}}, "a, b failed in the last deploy"},
+		{host.Failure{Units: []string{"nginx"}}, "nginx could not be reloaded in the last deploy"},
+		{host.Failure{Units: []string{"a", "nginx"}}, "a failed, and nginx could not be reloaded in the last deploy"},
 		{host.Failure{Verdict: string(RolledBack)}, "no SSH login succeeded after the last deploy"},
 		{host.Failure{Verdict: string(NoLogin)}, "no SSH login succeeded after the last deploy"},
 		{host.Failure{Verdict: string(Unfinalized)}, `the last deploy ended as "unfinalized"`},
 	} {
-		if got := DescribeFailure(&c.failure); got != c.want {
+		if got := (Assessment{Damage: Damage{Unreloaded: []string{"nginx"}}}).DescribeFailure(&c.failure); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}

@@ -19,6 +19,8 @@ type Modules struct {
 	Upgrades []nodemap.PostgresUpgrade
 	// Earlier are the lines that the node has had. A revert removes one together with its change, and its folders still have data.
 	Earlier []system.MoveLine
+	// MayLackLibrary says that the flake is not known to have the input deploy-ssh, which a new line needs.
+	MayLackLibrary bool
 }
 
 // MoveLine is a use of moveData, and what this deploy does about it.
@@ -71,6 +73,16 @@ func copiesFolderInUse(c *Change) (all []finding) {
 
 func moduleLine(use string) string { return "`modules = [ (deploy-ssh.lib." + use + ") ];`" }
 
+// newLine offers a module to a node that has no line for it.
+func (m Modules) newLine(use string) string {
+	offer := "put this in the node: " + moduleLine(use)
+	usesLibrary := len(m.Moves) > 0 || len(m.Upgrades) > 0
+	if m.MayLackLibrary && !usesLibrary {
+		offer += "\nThat needs the flake input deploy-ssh; see docs/install.md#pin-deploy-ssh-in-your-flake."
+	}
+	return offer
+}
+
 func moveData(units []string, from, to string) string {
 	service := strings.Join(lists.Map(units, nixString), " ")
 	if len(units) > 1 {
@@ -111,7 +123,7 @@ func (c *Change) offerMove(pair Copy, state CopyState) string {
 	if slices.ContainsFunc(c.Modules.Moves, func(line MoveLine) bool { return line.brings(place, from) }) {
 		return offer + "replace the node's moveData line for " + place + " with this: " + moduleLine(moveData(services, from, place))
 	}
-	return offer + "put this in the node: " + moduleLine(moveData(services, from, place))
+	return offer + c.Modules.newLine(moveData(services, from, place))
 }
 
 // brings reports whether the line copies a folder to a place, also as a part of a larger folder.
@@ -131,5 +143,5 @@ func (c *Change) offerUpgrade(from, to int) string {
 	case len(c.Modules.Upgrades) > 0:
 		return fmt.Sprintf(offer+"change the versions in the node's postgresUpgrade line to `from = %d; to = %d;`.", from, to)
 	}
-	return offer + "put this in the node: " + moduleLine(fmt.Sprintf("postgresUpgrade { from = %d; to = %d; }", from, to))
+	return offer + c.Modules.newLine(fmt.Sprintf("postgresUpgrade { from = %d; to = %d; }", from, to))
 }

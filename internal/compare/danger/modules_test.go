@@ -131,3 +131,18 @@ func TestOwnedFolders(t *testing.T) {
 		t.Errorf("the host is asked for more than the rules need: %+v", q)
 	}
 }
+
+func TestANewLineNamesTheInputThatItNeeds(t *testing.T) {
+	for name, tt := range map[string]struct {
+		modules Modules
+		isNamed bool
+	}{
+		"the flake has it":               {Modules{}, false},
+		"it may lack it":                 {Modules{MayLackLibrary: true}, true},
+		"the node uses a module already": {Modules{MayLackLibrary: true, Moves: []MoveLine{{}}}, false},
+	} {
+		if got := tt.modules.newLine("postgresUpgrade { }"); strings.Contains(got, "flake input deploy-ssh") != tt.isNamed {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}

@@ -228,7 +228,7 @@ var byCause = map[cause.Kind]row{
 		"Deploy a new commit that reverts or fixes what they rolled back. To deploy this one anyway, add --overwrite.",
 		[]command{overwrite}},
 	cause.Frozen: {"",
-		"When the host may change again, lift the freeze with deploy-ssh freeze --lift. Rollbacks and secrets work meanwhile.",
+		"Ask whoever froze the host before you run freeze --lift. Rollbacks and secrets work meanwhile.",
 		[]command{liftFreeze}},
 	cause.OthersMachine: {"",
 		"Check the node's address and port. If this node really takes over the machine from SUBJECT, add --replace SUBJECT.",

@@ -97,6 +97,8 @@ type Source struct {
 	Revisions map[string]*host.Revision
 	// Branch is the [host.Stamp.Branch] of those revisions.
 	Branch string
+	// HasLibrary says that the flake is known to have deploy-ssh as an input.
+	HasLibrary bool
 }
 
 // Job is what a run wants of one node, resolved once from the flags and the map.

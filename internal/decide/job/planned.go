@@ -52,7 +52,7 @@ func (p *Plan) DescribeReboot(out *report.Planned) {
 func warnings(h host.Host, a verdict.Assessment) []string {
 	all := upgrades.Downgraded(a)
 	if a.Failure != nil {
-		all = append(all, verdict.DescribeFailure(a.Failure))
+		all = append(all, a.DescribeFailure(a.Failure))
 	}
 	if len(a.LostGuests) > 0 {
 		all = append(all, verdict.StillLost(a.LostGuests))

@@ -179,14 +179,14 @@ func (r Readings) findFailure(s *report.Status) {
 	case isOpen && len(r.repaired()) > 0:
 		findNamed(s, report.Broken, "unfinished deploy, but working again: ", r.repaired())
 	case isOpen:
-		r.findLogged(s, verdict.DescribeFailure(a.Failure))
+		r.findLogged(s, a.DescribeFailure(a.Failure))
 	case isUnproven && a.LeftBehind != nil: // so it had a verdict
 		findFault(s, "the last deploy has not succeeded")
 	case isUnproven:
 		findFault(s, "the last deploy did not finish")
 	}
 	if f := a.LeftBehind; f != nil && !a.EntryFailed && (s.Wanted == f.System || s.Wanted == "" || isUnproven) {
-		s.Find(report.Fine, verdict.DescribeFailure(f)+", and the host has left that system")
+		s.Find(report.Fine, a.DescribeFailure(f)+", and the host has left that system")
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/profile"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/session"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -218,7 +219,7 @@ func (s *System) follow(ctx context.Context, r activate.Run, how func(context.Co
 			if also.Settling != nil {
 				also.Settling(what)
 			}
-			if what == activate.Settling || announced[what] {
+			if what == message.Settling || announced[what] {
 				s.Log.Meter(phase, what)
 				return
 			}

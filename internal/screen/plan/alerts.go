@@ -75,6 +75,7 @@ func alertsOf(n report.Planned) (all []string) {
 		for _, d := range n.Files.Disrupted {
 			switch name := strings.TrimSuffix(d.Unit, ".service"); {
 			case d.Action != action, hasDanger(n, dangersAbout(d)...):
+			case isFirewall(d) && action == files.Reload && onlyOpensPorts(n, d.Unit):
 			case d.Role == files.SSHD:
 				what = append(what, name)
 			case isFirewall(d):

@@ -115,6 +115,7 @@ func (p *page) files(indent string, changes []files.Change) (secrets []string) {
 		switch {
 		case c.Withheld == files.Encrypted:
 			secrets = append(secrets, nameAndExtent(c.Name, c)+bracketed(inScope(c.Scope), c.Note))
+		case c.Withheld == files.Trigger && !p.wholeDiffs && isExplained(c, changes):
 		case !c.Summarized:
 			plain = append(plain, c)
 		}
@@ -136,6 +137,24 @@ func (p *page) files(indent string, changes []files.Change) (secrets []string) {
 	return secrets
 }
 
+// isExplained reports whether another line shows a change of the unit that has this trigger, or of one of its files.
+func isExplained(trigger files.Change, all []files.Change) bool {
+	return slices.ContainsFunc(all, func(c files.Change) bool {
+		isShown := c.Withheld != files.Trigger && !c.Summarized && c.Scope == trigger.Scope
+		return isShown && len(lists.Intersect(append([]string{c.Name}, c.UsedBy...), trigger.UsedBy)) > 0
+	})
+}
+
+// triggerWords names the option of NixOS that a trigger's file comes from. The file's own name means nothing to anybody.
+func triggerWords(c files.Change) string {
+	option := "restartTriggers"
+	if strings.HasPrefix(c.Name, "X-Reload") {
+		option = "reloadTriggers"
+	}
+	_, service, _ := strings.Cut(c.Name, "-Triggers-")
+	return fmt.Sprintf("the %s of %s %s", option, cmp.Or(someUsers(c.UsedBy), service, "a unit"), c.State) + bracketed(inScope(c.Scope))
+}
+
 func (p *page) changedFile(indent string, c *files.Change) {
 	label := "file"
 	if special := fileLabels[c.Kind]; special != "" && len(indent+special) < labelWidth {
@@ -149,7 +168,7 @@ func (p *page) changedFile(indent string, c *files.Change) {
 	case c.More > 0 && c.Folder != "":
 		p.file(indent+"folder", fmt.Sprintf("%s: %d more files differ", c.Folder+bracketed(inScope(c.Scope)), c.More), c)
 	case c.Withheld == files.Trigger:
-		p.file(indent+"trigger", nameAndExtent(c.Name, *c)+bracketed(inScope(c.Scope), someUsers(c.UsedBy)), c)
+		p.file(indent+"unit", triggerWords(*c), c)
 	default:
 		p.file(indent+label, fileWords(*c), c)
 	}

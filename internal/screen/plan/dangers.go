@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -34,7 +33,7 @@ func nodeSpans(all []report.Planned) string {
 func (v *planView) afterDangers() string {
 	var b strings.Builder
 	for _, same := range v.refusals() {
-		b.WriteString(screen.Flow("next    ", report.Printable(nodeSpans(same)+": "+same[0].Next), "        ", cmp.Or(v.on.Width, 80)))
+		b.WriteString(v.on.Advice("next    ", report.Printable(nodeSpans(same)+": "+same[0].Next), "        "))
 	}
 	return b.String()
 }

@@ -2,11 +2,13 @@ package plan
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
+
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
@@ -42,7 +44,15 @@ func fileWords(c files.Change) string {
 	if c.Package != "" {
 		remarks = append(remarks, "from "+c.Package)
 	}
-	return nameAndExtent(c.Name, c) + bracketed(slices.Insert(remarks, 0, inScope(c.Scope))...)
+	return nameAndExtent(fileName(c), c) + bracketed(slices.Insert(remarks, 0, inScope(c.Scope))...)
+}
+
+// fileName leaves out a folder that is named after the file, as those of writeTextDir are.
+func fileName(c files.Change) string {
+	if inner, ok := strings.CutPrefix(c.Name, c.Folder+"/"); ok && path.Base(inner) == c.Folder {
+		return inner
+	}
+	return c.Name
 }
 
 // nameAndExtent is the name of a file, and how much of it changes.

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -273,10 +274,7 @@ func (p *page) refused(n report.Planned) {
 	p.what = string(n.Verdict)
 	isExplainedLater := isRefusedForDangers(n)
 	if !isExplainedLater {
-		p.line("meaning", "%s", n.Meaning)
-	}
-	if reason := n.Reason.Whole(); reason != "" && !isExplainedLater {
-		p.line("reason", "%s", reason)
+		p.line("reason", "%s", cmp.Or(n.Reason.Whole(), n.Meaning))
 	}
 	if n.Now != nil && !n.Now.NoSystem {
 		p.line("system", "%s", systems(n))

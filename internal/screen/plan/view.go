@@ -287,7 +287,7 @@ func (v *planView) sectionsText() string {
 }
 
 func (v *planView) rowText(r row) string {
-	head := "  " + screen.Padded(r.label, labelWidth)
+	head := "  " + screen.Padded(r.label+" ", labelWidth)
 	tooLong := func(word string) bool { return screen.Columns(word) >= v.on.Width-len(indent) }
 	switch {
 	case r.laidOut:

@@ -9,6 +9,8 @@ const (
 	SecondAttempt       = "connected on the second attempt"
 	SentInFull          = "paths were sent in full instead of as patches"
 	NameIsAddress       = "using names as addresses: "
+	CopiedAhead         = "the closure was copied before the node's turn"
+	Settling            = "waiting for the services to settle"
 	TestLogin           = "trying a test login"
 	KeyAsPinned         = "as pinned"
 	KeyAsSavedIn        = "as saved in "
