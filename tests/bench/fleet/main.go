@@ -38,6 +38,7 @@ func run(ctx context.Context) error {
 	flag.BoolVar(&b.loop, "loop", false, "measure also a loop of runs over one node each")
 	flag.DurationVar(&b.sleep, "sleep", 0, "first compare 10 hosts with all, which evaluate their own systems by sleeping for this long")
 	flag.StringVar(&b.only, "only", "", "measure only the runs whose names contain this, such as deploy")
+	flag.BoolVar(&b.team, "team", false, "instead, measure a limit of replicas and the commands for an incident; -rounds repeats those that only read")
 	flag.Parse()
 	if min(b.hosts, b.rounds) < 1 || min(b.parallel, b.mbit, b.mib) < 0 || min(b.roundTrip, b.sleep) < 0 || flag.NArg() > 0 {
 		return errors.New("-hosts and -rounds are at least 1, no other number is below 0, and there are no other arguments")
@@ -72,7 +73,7 @@ type bench struct {
 	roundTrip       time.Duration
 	mbit, mib       int
 	other, options  string
-	loop            bool
+	loop, team      bool
 	sleep           time.Duration
 	only            string
 
@@ -97,7 +98,8 @@ const flakeText = `{ outputs = { self }:
       args = [ "-c" "/usr/bin/sleep ${edit.seconds}; echo null >$out" ];
     });
     sleepy = map (n: n // { deploy.buildOnTarget = true; toplevel = builtins.seq (sleep n.name) n.toplevel; }) (changed edit.mark);
-  in { inherit sleepy; one = toplevels.mkToplevel { name = "first"; }; first = nodes { name = "first"; }; second = changed "second"; }
+    team = map (n: n // { tags = [ "web" ]; }) (changed (import ./version.nix));
+  in { inherit sleepy team; one = toplevels.mkToplevel { name = "first"; }; first = nodes { name = "first"; }; second = changed "second"; }
     // builtins.listToAttrs (builtins.genList (i: rec { name = "deploy${toString i}"; value = changed name; }) %d);
 }
 `
@@ -144,6 +146,9 @@ func (b *bench) close() {
 func (b *bench) measure(ctx context.Context) error {
 	fmt.Printf("%s, %d hosts, round trip %v, links of %d Mbit/s (0: no limit), changes of %d MiB\n\n", b.suite, b.hosts, b.roundTrip, b.mbit, b.mib)
 	fmt.Println("| run | seconds | CPU deployer | CPU hosts | peak memory | processes |\n|---|---|---|---|---|---|")
+	if b.team {
+		return b.measureTeam(ctx)
+	}
 	program := "deploy-ssh --json " + b.options + " "
 	many := fmt.Sprintf("-p %d", b.parallel)
 	cases := []struct {
