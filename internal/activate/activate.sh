@@ -1,6 +1,6 @@
 # The run "test": activates a system, without making it the boot default.
 #
-# uses: baseline.sh rerun.sh stamp.sh switching/switch.sh switching/turn.sh switching/units.sh loginpath/picture.sh probe/clock.sh
+# uses: baseline.sh rerun.sh stamp.sh switching/switch.sh switching/turn.sh switching/units.sh loginpath/picture.sh
 # uses: probe/guests.sh probe/inputs.sh probe/ports.sh probe/say.sh probe/steady.sh probe/systems.sh
 # input: dir toplevel - the deploy's folder, and the system
 # input: inherited - see baseline.sh
@@ -28,7 +28,7 @@ while :; do
     elif [ -n "${refuge:-}" ] && [ "$progressed" = no ]; then
         note_route 9>&- &
     fi
-    note_sockets 9>&- &
+    exec_note_sockets 9>&- &
     if [ "$progressed" = no ]; then note_ports "$dir/ports" 9>&- & fi
     note_clock "$unit_started" 9>&- &
     baseline || exit 77
@@ -45,7 +45,7 @@ while :; do
     drop_needless_note "$dir/test.scopes"
     if [ "$switch_status" = 0 ]; then
         : >"$dir/test.good" # the session that follows this run needn't wait for its end
-        wake "$dir/test.wake"
+        [ ! -p "$dir/test.wake" ] || : <>"$dir/test.wake"
         exit 0
     fi
 

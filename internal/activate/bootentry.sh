@@ -18,7 +18,7 @@ wait_to_begin() {
         clock
         [ "$now" -lt $deadline ] || rm -f "$dir/boot.early"
         [ -e "$dir/boot.early" ] || [ -e "$dir/boot.sh" ] || exit 0
-        nap 1 "$dir/boot.wake" "$dir/boot.sh"
+        nap 2 "$dir/boot.wake" "$dir/boot.sh"
     done
 }
 

@@ -57,36 +57,31 @@ follow_log() {
 
 unit_is_gone() { has_ended "$unit" && [ "$(timeout 10 systemctl is-system-running)" != stopping ]; }
 
-# send_log GROWS: sends what is new in the log. GROWS is 1 while its last line may be unfinished. It stops at the size that the log has
-# now, because a run can write faster than we send, and our caller has more to do.
+# send_log GROWS: sends what is new in the log. GROWS is 1 while its last line may be unfinished.
 send_log() {
-    local size
-    [ -s "$log" ] && size=$(stat -c %s "$log") || return 0
-    while [ "$log_position" -lt "$size" ]; do
-        if has_secrets; then send_masked_chunk "$1"; else send_chunk $((size - log_position)); fi || break
+    local chunk="$dir/chunk.$$" size='' is_whole length
+    while [ -s "$log" ]; do
+        # Copied first, so that exactly as many bytes follow as are announced. A full /run may take only a part.
+        is_whole=yes
+        if has_secrets; then
+            is_whole=no
+            read_chunk | mask_secrets "$1" >"$chunk"
+        else
+            read_chunk >"$chunk" || is_whole=no
+        fi 2>/dev/null
+        [ -s "$chunk" ] || break
+        length=$(stat -c %s "$chunk") || break
+        say log "$length"
+        cat "$chunk"
+        log_position=$((log_position + length))
+        if [ $is_whole = yes ] && [ "$length" -lt 65536 ]; then break; fi # a short chunk is the end of the log
+        # A run can write faster than we send, and our caller has more to do.
+        [ -n "$size" ] || size=$(stat -c %s "$log") || break
+        [ "$log_position" -lt "$size" ] || break
     done
 }
 
-# send_chunk LEFT: sends the next of the bytes that are left. A log only grows, so exactly as many follow as are announced.
-send_chunk() {
-    local length=$(($1 < 65536 ? $1 : 65536))
-    say log $length
-    read_chunk $length
-    log_position=$((log_position + length))
-}
-
-# send_masked_chunk GROWS: fails if there is no whole line to send. The masks leave an unfinished one out, and a full /run may take only
-# a part, so the chunk goes into a file first.
-send_masked_chunk() {
-    local chunk="$dir/chunk.$$" length
-    { read_chunk 65536 | mask_secrets "$1" >"$chunk"; } 2>/dev/null
-    [ -s "$chunk" ] && length=$(stat -c %s "$chunk") || return 1
-    say log "$length"
-    cat "$chunk"
-    log_position=$((log_position + length))
-}
-
-read_chunk() { dd if="$log" iflag=skip_bytes skip="$log_position" bs="$1" count=1 status=none; }
+read_chunk() { dd if="$log" iflag=skip_bytes skip="$log_position" bs=64K count=1 status=none; }
 
 send_result() {
     local key value
@@ -100,7 +95,7 @@ send_result() {
         service-result) [ "$value" = success ] || timeout 10 systemctl reset-failed "$unit" </dev/null 2>/dev/null ;;
         esac
     done <"$dir/$name.result"
-    [ ! -s "$dir/$name.why" ] || while read -r key value; do say "$key" "$value"; done <"$dir/$name.why"
+    [ -s "$dir/$name.why" ] && cat "$dir/$name.why"
     [ -e "$dir/$name.jobs" ] && cat "$dir/$name.jobs"
     [ -e "$dir/$name.locked" ] && say locked "$(cat "$dir/$name.locked")"
     [ -e "$dir/$name.unloaded" ] && say unloaded yes

@@ -29,7 +29,7 @@ start_early() {
 # begin_early: lets the run $name begin if its unit waits for that. Fails when none does.
 begin_early() {
     [ -e "$dir/$name.early" ] && ln "$dir/$name.early" "$dir/$name.sh" 2>/dev/null || return 1
-    wake "$dir/$name.wake"
+    : <>"$dir/$name.wake"
     say unit "$unit"
 }
 

@@ -19,7 +19,7 @@ switch_back() {
     while :; do
         await_turn
 
-        note_sockets 9>&- &
+        exec_note_sockets 9>&- &
         if runs_third_system; then
             echo 'Error: somebody has switched to another system meanwhile, so the host stays there'
             return 76

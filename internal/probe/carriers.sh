@@ -10,11 +10,11 @@
 #   container   through the bridge of a container
 #   tunnel      through another kind of link that has no hardware address
 find_link_kind() {
-    [ "$1" != lo ] || { link_kind=local && return; }
-    [ ! -S "/run/wireguard/$1.sock" ] || { link_kind=wireguard && return; }
+    [ "$1" != lo ] || { link_kind=local && return 0; }
+    [ ! -S "/run/wireguard/$1.sock" ] || { link_kind=wireguard && return 0; }
     case $(exec ip -d -o link show dev "$1" 2>/dev/null) in
-    *' wireguard '*) link_kind=wireguard && return ;;
-    *' tun type '*) link_kind=tun && return ;;
+    *' wireguard '*) link_kind=wireguard && return 0 ;;
+    *' tun type '*) link_kind=tun && return 0 ;;
     *link/none*) link_kind=tunnel ;;
     *) link_kind=direct ;;
     esac

@@ -8,27 +8,17 @@ clock() {
     now=${now%.*}
 }
 
-# nap SECONDS FIFO [FILE...]: sleeps for so long, or until somebody calls wake for the FIFO. That is lost unless we have the FIFO open, so
-# this first looks for the awaited FILEs itself. Bash needs no process for that, but the read of other shells has no time limit.
+# nap SECONDS FIFO [FILE...]: sleeps for so long, or until somebody opens the FIFO. Looking more often for what is
+# awaited would cost a small host more than that does. A FIFO doesn't remember a wake-up that came while the waiting process
+# was still starting, so that process first looks for the awaited FILEs itself. Bash's read -t would need no process, but
+# it can miss its alarm on a stalled host, and the guard would then wait for ever.
 nap() {
     local seconds="$1"
     shift
-    if [ ! -p "$1" ]; then
-        sleep "$seconds"
-    elif [ -n "${BASH_VERSION:-}" ]; then
-        # shellcheck disable=SC3045,SC2162 # only bash comes here
-        { shift && any_exists "$@" || read -t "$seconds" _; } <>"$1"
-    else
+    if [ -p "$1" ]; then
         # shellcheck disable=SC2016 # the inner shell expands it
         timeout "$seconds" sh -c 'fifo=$1; shift; for file; do [ ! -e "$file" ] || exit 0; done; : <"$fifo"' nap "$@"
+    else
+        sleep "$seconds"
     fi
 }
-
-any_exists() {
-    local file
-    for file; do [ ! -e "$file" ] || return 0; done
-    return 1
-}
-
-# wake FIFO: ends a nap, if there is one.
-wake() { [ ! -p "$1" ] || echo 1<>"$1"; }

@@ -27,7 +27,7 @@ installed_loaders() {
 }
 
 # read_installer TOPLEVEL [settings [trusted]]: sets $installer_facts to what installed_loaders prints. The host's own systems are trusted,
-# so their files needn't be checked with in_store. Files in the store don't change, so the same question twice in a row reads them once.
+# so their store paths needn't be checked with in_store. Files in the store don't change, so the same question twice in a row reads them once.
 read_installer() {
     case $1 in /nix/store/*) [ "${installer_question:-}" != "$root $*" ] || [ -z "$installer_facts" ] || return 0 ;; esac
     installer_question="$root $*"
@@ -40,7 +40,8 @@ follow_installer='
     function quoted(text) { sub(/^[^"]*"/, "", text); sub(/".*/, "", text); return text }
     function place(reader, folder, entries) { if (folder ~ /^\//) print (ENVIRON["SETTINGS"] ? "place " : "") reader "|" folder "|" entries }
     function setting(name, value) { if (value != "" && ENVIRON["SETTINGS"]) print name, value }
-    function readable(path) { return !ENVIRON["SETTINGS"] || ENVIRON["TRUSTED"] || in_store(ENVIRON["ROOT"] path) }
+    function is_trusted(path) { return ENVIRON["TRUSTED"] && path ~ /^\/nix\/store\// }
+    function readable(path) { return !ENVIRON["SETTINGS"] || is_trusted(path) || in_store(ENVIRON["ROOT"] path) }
     function follow(path) { if (!(path in known) && readable(path)) known[queue[++files] = path] = 1 }
     function command(text,   word, words, i, folder) {
         gsub(/["\047]/, " ", text); words = split(text, word, " ")

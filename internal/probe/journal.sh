@@ -16,20 +16,21 @@ failure_message=MESSAGE_ID=d9b373ed55a64feb8242e02dbe79a49c
 success_message=MESSAGE_ID=7ad2d189f7e94e70a38c781354912448
 
 # exec_logged MINUTES ARGUMENT...: becomes journalctl with these arguments, for what systemd has logged in the last minutes.
-# Reading only the newest file of the journal takes 15 ms.
+# Reading only the newest file of the journal takes 15 ms. Each file gets its own call, because a damaged one fails the whole call.
 exec_logged() {
-    local minutes="$1" machine journal has_journal=no
+    local minutes="$1" machine volatile persistent
     shift
     exec 2>/dev/null
     read -r machine </etc/machine-id || exit 0
+    volatile=/run/log/journal/$machine/system.journal
+    persistent=/var/log/journal/$machine/system.journal
     set -- --since="-${minutes}min" _PID=1 "$@"
-    for journal in "/var/log/journal/$machine/system.journal" "/run/log/journal/$machine/system.journal"; do
-        [ -r "$journal" ] || continue
-        has_journal=yes
-        set -- --file="$journal" "$@"
-    done
-    [ $has_journal = yes ] || exit 0
-    exec timeout 10 journalctl -q "$@"
+    if [ -r "$persistent" ]; then
+        [ ! -r "$volatile" ] || timeout 10 journalctl -q --file="$volatile" "$@"
+        exec timeout 10 journalctl -q --file="$persistent" "$@"
+    fi
+    [ -r "$volatile" ] || exit 0
+    exec timeout 10 journalctl -q --file="$volatile" "$@"
 }
 
 # exec_logged_units MINUTES MESSAGE...: prints the units about which systemd has logged one of these in the last minutes.

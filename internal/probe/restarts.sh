@@ -5,7 +5,7 @@
 
 # read_lives: sets $lives to a line "UNIT RUN MILLISECONDS..." for each service that systemd has restarted in the last five minutes: the id of its
 # last start, and how long it was up each time before, the latest last. Not NRestarts alone, because each switch sets that to zero
-# (reset-failed). $journal_is_quiet is yes if that time has no restart and no reload, which spares stirred its own reading.
+# (reset-failed). $journal_is_quiet is yes if that time has no restart and no reload, which spares find_stirred its own reading.
 # shellcheck disable=SC2034 # for the caller
 read_lives() {
     local unit

@@ -35,8 +35,9 @@ named_by_switch() {
 # the first START bytes.
 exec_stopped_by_switch() {
     LC_ALL=C exec awk -F ', ' -v start="$2" '
-        { is_ours = position >= start + 0; position += length($0) + 1 }
-        is_ours && sub(/^stopping the following units: /, "") { for (i = 1; i <= NF; i++) if ($i ~ /[.]service$/) print $i }' "$1"
+        { earlier = start - position; position += length($0) + 1 }
+        earlier > 0 { $0 = substr($0, earlier + 1) }
+        sub(/^stopping the following units: /, "") { for (i = 1; i <= NF; i++) if ($i ~ /[.]service$/) print $i }' "$1"
 }
 
 # say_new_runs FILE: describes the units that were active in the file's lines of read_states, and that are now with another start.

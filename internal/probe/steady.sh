@@ -236,7 +236,7 @@ END
 }
 
 # started_services: prints the services in $states that run and have started since the note of baseline, with the count of
-# their restarts as restarted takes it. systemd never restarts one that stays active without a process.
+# their restarts as find_restarted takes it. systemd never restarts one that stays active without a process.
 started_services() (
     exec_with_input "$states" awk '
         !/ InvocationID=/ || !/^[^ ]*\.service / { next }

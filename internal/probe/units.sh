@@ -55,7 +55,7 @@ END
     [ -z "$needy" ] || described="$described$newline$newline$(exec_describe_states $needy)"
     # An empty line separates two units that systemctl shows.
     states=$(exec_with_input "$chosen${described:+$newline$described}" sed -E -e 1d -e 's/^=//;t' -e '/./{H;$!d;}' -e 'x;s/\n/ /g;s/$/ /' \
-        -e 's/^(.*) Id=([^ ]+) /\2\1 /' -e ':a' -e 's/ [A-Za-z]+=(0|no|none|success)? / /;ta' -e '/ LoadState=not-found /d' -e 's/ $//') && return
+        -e 's/^(.*) Id=([^ ]+) /\2\1 /' -e ':a' -e 's/ [A-Za-z]+=(0|no|none|success)? / /;ta' -e '/ LoadState=not-found /d' -e 's/ $//') && return 0
     states='' unread='sed could not read the list of units'
     return 1
 }

@@ -14,5 +14,5 @@ done
 {
     services=$(exec_describe Id,ActiveState,Job,InactiveEnterTimestampMonotonic,InactiveExitTimestampMonotonic,TriggeredBy,WantedBy,RequiredBy,BoundBy $units) || exit
     printf '%s\n\n' "$services"
-    exec_describe Id,ActiveState $(printf '%s\n' "$services" | sed -n 's/^TriggeredBy=//p')
+    (exec_describe Id,ActiveState $(printf '%s\n' "$services" | sed -n 's/^TriggeredBy=//p'))
 }

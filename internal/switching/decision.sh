@@ -1,6 +1,5 @@
 # A guard's decision is the link "decided" in its folder. A link appears together with its content, so whoever makes it decides:
 # the guard itself, a test login, or the deployer.
-# uses: probe/clock.sh
 
 # decide DIR confirmed|back: fails if it was decided before.
 decide() { ln -s "$2" "$1/decided" 2>/dev/null; }
@@ -15,7 +14,7 @@ settle_guard() {
     [ "$decided" != back ]
 }
 
-wake_guard() { wake "$1/back.wake"; }
+wake_guard() { [ ! -p "$1/back.wake" ] || : <>"$1/back.wake"; }
 
 # still_activates DIR: a login proves nothing about an activation that has not ended yet.
 still_activates() { [ ! -e "$1/test.result" ] && timeout 10 systemctl -q is-active "deploy-ssh-${1##*/}-test.service"; }

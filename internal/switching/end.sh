@@ -1,6 +1,5 @@
 # systemd runs this as ExecStopPost, with a deploy's directory and the name of a run. It records how
 # the run ended, whatever ended it.
-# uses: probe/clock.sh
 dir=$1 name=$2
 [ -e "$dir/$name.sh" ] || exit 0 # It never began, see wait_to_begin.
 [ "$name" != back ] || [ "$EXIT_CODE" = exited ] || exit 0 # The guard starts again after a signal.
@@ -14,4 +13,7 @@ fi
 read -r now _ </proc/uptime
 printf 'service-result %s\nexit-code %s\nexit-status %s\nended-at %s\n' "$SERVICE_RESULT" "$EXIT_CODE" "$EXIT_STATUS" "${now%.*}" 1<>"$dir/$name.result.new" &&
     mv "$dir/$name.result.new" "$dir/$name.result"
-wake "$dir/$name.wake"
+# Who follows the run waits in open(2) for this.
+if [ -p "$dir/$name.wake" ]; then
+    : <>"$dir/$name.wake"
+fi

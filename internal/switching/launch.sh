@@ -2,7 +2,7 @@
 #   NAME.sh  NAME.end  NAME.toplevel   what systemd runs, and for which system
 #   NAME.claim                         a link that one session makes: it starts the run
 #   NAME.log  NAME.result              the output, and how the run ended
-#   NAME.wake                          a FIFO that wakes the run, or its follower when the result is there
+#   NAME.wake                          a FIFO that is opened when the result is there, or to wake the run
 #   NAME.early                         NAME.sh of a run whose unit waits until it may begin
 #   NAME.before                        the time of its first switch by unit_clock, and then the units at that time
 #   NAME.began                         a link to the id of the run's process, once it may have changed the host

@@ -1,7 +1,7 @@
 # Keeps an activation from leaving sshd unable to start. Its next restart would lose the host, long after the rollback timer has ended.
 # host.SSHD describes the facts in $dir/sshd.
 #
-# uses: loginpath/owners.sh probe/clock.sh
+# uses: loginpath/owners.sh
 # uses: probe/say.sh probe/sshd.sh
 # input: dir toplevel running - the deploy's folder, its system, and the one that ran before
 # input: fresh rollback - 1 if the last deploy had ended well, and 1 in a rollback
@@ -84,7 +84,7 @@ repair_sshd() {
     [ ! -s "$dir/sshd.keys" ] || cp "$dir/sshd.keys" $keys_note
     say sshd-fault "$sshd_fault" >>"$dir/sshd"
     [ -e "$dir/back.sh" ] && ln -s back "$dir/decided" 2>/dev/null || return 0
-    wake "$dir/back.wake"
+    [ ! -p "$dir/back.wake" ] || : <>"$dir/back.wake"
 }
 
 # restart_new_sshd: an sshd that has started during the switch serves only the keys that it could load then. An older one has them all.

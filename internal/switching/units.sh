@@ -7,7 +7,7 @@
 # global: progressed - yes once a switch of this run may have changed the host
 progressed=no
 
-# activate_system: returns the status of the switch. Call note_sockets first, which may still run in the background.
+# activate_system: returns the status of the switch. Call exec_note_sockets first, which may still run in the background.
 activate_system() {
     local began loaded agenix=agenix-install-secrets.service
     wait
@@ -28,8 +28,8 @@ activate_system() {
     return "$switch_status"
 }
 
-# note_sockets: becomes systemctl, so call it in the background.
-note_sockets() { exec_list_sockets >"$dir/sockets"; }
+# exec_note_sockets: becomes systemctl, so call it in the background.
+exec_note_sockets() { exec_list_sockets >"$dir/sockets"; }
 
 # current_link: identifies the link to the running system. Each activation makes a new one.
 current_link() { [ ! -L /run/current-system ] || stat -c '%i %z' /run/current-system; }

@@ -44,7 +44,7 @@ END
 }
 
 # size_of FOLDER: prints it in kB. Files may come and go meanwhile.
-size_of() { du -sk "$1" 2>/dev/null | cut -f 1; }
+size_of() { du -sk "$1" 2>/dev/null | awk '{ size = $1 } END { print (size == "" ? 0 : size) }'; }
 
 # check_room SOURCE TARGET: asks for a twentieth more than the files take now.
 check_room() {

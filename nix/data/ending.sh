@@ -61,10 +61,10 @@ is_outdated() { runs_old_system && ! boots_copy && ! [ "$(sed -n 's/^source //p'
 give_up() {
     local copy=
     cd /
+    stop_helpers
     if [ -e "$block" ] && boots_copy; then
         fail 'the services stay stopped, because the next boot starts them on the copy. Reboot the host, or deploy the old system with --no-steps.'
     fi
-    stop_helpers
     discard_work || say "could not remove the unfinished copy $(readlink "$state/work")"
     [ ! -L "$state/copy" ] || copy=$(resolve "$(readlink "$state/copy")") # systemd may have made the folder private
     if has_files "$copy" && is_outdated "$copy"; then

@@ -127,7 +127,7 @@ func parseDocker(id, object string) container {
 		startsAtBoot:       members.RestartPolicy != nil, // the host prints no other policy
 		restarts:           members.RestartCount,
 		isRestarting:       members.Restarting,
-		isRunning:           members.Running,
+		isRunning:          members.Running,
 	}
 }
 

@@ -45,9 +45,6 @@ fi
 shift
 exec "$@"`
 
-// timedRead makes bash's read -t take its whole time on the host's clock. Bash takes a function from a variable of this form.
-const timedRead = `BASH_FUNC_read%%=() { if [ "$1" = -t ]; then sleep "$2"; return 142; fi; builtin read "$@"; }`
-
 // SetUptime sets the host's clock, in seconds.
 func (h *Host) SetUptime(seconds int) { h.Write("/proc/uptime", fmt.Sprintf("%d.00 0\n", seconds)) }
 

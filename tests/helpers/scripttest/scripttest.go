@@ -132,7 +132,7 @@ func (h *Host) Run(script string) Result {
 	var stdout, stderr strings.Builder
 	cmd := exec.CommandContext(ctx, h.Path("/bin/sh"), h.Path("/.test/script"))
 	cmd.Dir = h.Dir
-	cmd.Env = []string{"PATH=" + h.Path("/bin"), "HOME=" + h.Path("/home/user"), "TMPDIR=" + h.Path("/tmp"), timedRead}
+	cmd.Env = []string{"PATH=" + h.Path("/bin"), "HOME=" + h.Path("/home/user"), "TMPDIR=" + h.Path("/tmp")}
 	for _, variable := range h.Env {
 		cmd.Env = append(cmd.Env, h.moveIn(variable))
 	}
