@@ -131,10 +131,8 @@ func offerUndo(out *output, verb pipeline.Verb, goal job.Goal, results []report.
 	}
 	var undo report.UndoOffer
 	var losses []danger.Danger
-	failed, rebooted := false, false
+	rebooted := false
 	for _, r := range results {
-		isLeftOut := r.Verdict == verdict.Skipped || advice.IsRefusedByFreeze(r) // that says nothing against the new system
-		failed = failed || (!r.Verdict.Good() && !isLeftOut)
 		rebooted = rebooted || r.Rebooted
 		returned := r.Verdict.Is(verdict.Undone) && len(r.Profiles) == 0
 		canBeUndone := r.Verdict != verdict.Updated && r.Verdict != verdict.NoLogin // a rollback needs a login
@@ -145,8 +143,17 @@ func offerUndo(out *output, verb pipeline.Verb, goal job.Goal, results []report.
 	}
 	undo.Downgrades = report.DowngradesOf(results)
 	undo.Line = out.call.UndoRun(history.NameAt(out.began), rebooted, losses...)
-	if !failed || len(undo.Nodes) == 0 || undo.Line == "" {
+	if !hasFailed(results) || len(undo.Nodes) == 0 || undo.Line == "" {
 		return nil
 	}
 	return &undo
+}
+
+// hasFailed reports whether anything speaks against a deploy. A host that is offline or frozen doesn't, nor do those that wait for a frozen one.
+func hasFailed(results []report.Result) bool {
+	hasFrozenHost := slices.ContainsFunc(results, advice.IsRefusedByFreeze)
+	return slices.ContainsFunc(results, func(r report.Result) bool {
+		isHeldByFreeze := advice.IsRefusedByFreeze(r) || (hasFrozenHost && r.Verdict == verdict.NotStarted)
+		return !r.Verdict.Good() && r.Verdict != verdict.Skipped && !isHeldByFreeze
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/decide/job"
 	"github.com/deploy-ssh/deploy-ssh/internal/pipeline"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
@@ -27,9 +28,10 @@ func TestNoRollbackIsOfferedWithoutALogin(t *testing.T) {
 func TestAFreezeIsNoReasonToUndoOtherHosts(t *testing.T) {
 	out := &output{}
 	out.call.Reaches = true
-	frozen := report.Result{Node: "db", Verdict: verdict.Refused, HostChanged: verdict.No, Commands: []report.Command{{Purpose: "lift"}}}
+	frozen := report.Result{Node: "db", Verdict: verdict.Refused, HostChanged: verdict.No, Meaning: advice.FrozenMeaning}
+	waiting := report.Result{Node: "app", Verdict: verdict.NotStarted, HostChanged: verdict.No}
 	switched := report.Result{Node: "web", Verdict: verdict.Switched, HostChanged: verdict.Yes}
-	if offer := offerUndo(out, pipeline.Apply, job.GoalSwitch, []report.Result{frozen, switched}); offer != nil {
+	if offer := offerUndo(out, pipeline.Apply, job.GoalSwitch, []report.Result{frozen, switched, waiting}); offer != nil {
 		t.Errorf("it offers %+v", offer)
 	}
 	degraded := report.Result{Node: "mail", Verdict: verdict.Degraded, HostChanged: verdict.Yes}

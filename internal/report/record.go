@@ -20,7 +20,7 @@ import (
 
 // labels has the words for people where they differ from a purpose, which scripts may depend on.
 var labels = map[string]string{"again": "retry", "go back": "roll back", "look": "inspect", "make room": "clean up", "longer": "or wait", "protect": "fix",
-	"freeze": "to block further deploys"}
+	"freeze": "to block all deploys until you lift the freeze"}
 
 // Label says in a word or two what the command is for.
 func (c Command) Label() string { return cmp.Or(labels[c.Purpose], c.Purpose) }

@@ -27,6 +27,15 @@ func TestASettingIsNeverBrokenInsideAWord(t *testing.T) {
     deploy.acceptDangers = [
       "state-directory:/var/lib/shop" "sshd" ];
 `},
+		"an indented line": {terminal, "Add:\n  security.sudo.extraRules = [ { users = [ \"ann\" ]; commands = [ { command = \"/bin/sh\"; } ]; } ]; # or sudo-rs", `Add:
+    security.sudo.extraRules = [ {
+      users = [ "ann" ];
+      commands = [ {
+        command = "/bin/sh";
+      } ];
+    } ];
+    # or sudo-rs
+`},
 		"a log keeps one line": {Layout{Width: 50}, "Add this: " + move, "Add this:\n  " + move + "\n"},
 		"so does a command":    {terminal, "Run `" + strings.Repeat("cp a b ", 9) + "`", "Run\n  `" + strings.Repeat("cp a b ", 9) + "`\n"},
 	} {

@@ -62,7 +62,9 @@ func isOwnFailure(r report.Result) bool {
 func (b Brief) failures() (lines []string) {
 	failed := slices.DeleteFunc(slices.Clone(b.Results), func(r report.Result) bool { return !isOwnFailure(r) })
 	slices.SortStableFunc(failed, func(a, b report.Result) int { return cmp.Compare(badness(b), badness(a)) })
-	what := func(r report.Result) string { return VerdictWord(r.Verdict, r.Rollback) + ": " + briefReason(r) }
+	what := func(r report.Result) string {
+		return VerdictWord(r.Verdict, r.Rollback) + andRebooted(r) + ": " + briefReason(r)
+	}
 	for _, group := range report.GroupBy(failed, what) {
 		lines = append(lines, report.Some(report.NodesOf(group))+" "+what(group[0]))
 	}

@@ -64,7 +64,13 @@ func offeredAfter(r report.Result) []report.Command {
 	return r.Commands
 }
 
-func labelledCommand(c report.Command) string { return c.Label() + ": " + report.Printable(c.Line) }
+// labelledCommand gives the command for a freeze a line of its own, because its label is a sentence.
+func labelledCommand(c report.Command) string {
+	if isFreeze(c) {
+		return c.Label() + ":\n  " + report.Printable(c.Line)
+	}
+	return c.Label() + ": " + report.Printable(c.Line)
+}
 
 // changeWidth is the width for one of the results' change lines. A command is never wrapped, so that it can be pasted.
 func (s Layout) changeWidth(line string, results ...report.Result) int {

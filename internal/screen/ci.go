@@ -44,6 +44,9 @@ func (c *CI) fold(at time.Time, title string) {
 	}
 }
 
+// isFolding reports whether a group is open.
+func (c *CI) isFolding() bool { return c != nil && c.open }
+
 // Unfold ends the open group, so that everybody sees what follows.
 func (c *CI) Unfold(at time.Time) {
 	if c == nil || !c.open {

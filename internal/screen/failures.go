@@ -37,7 +37,7 @@ func badness(r report.Result) int {
 // byAdvice groups the results that mean the same and need the same, the worst last.
 func byAdvice(results []report.Result) [][]report.Result {
 	groups := report.GroupBy(results, func(r report.Result) [4]string {
-		return [4]string{string(r.Verdict), string(r.HostChanged), r.Meaning, r.Next}
+		return [4]string{string(r.Verdict) + andRebooted(r), string(r.HostChanged), r.Meaning, r.Next}
 	})
 	slices.SortStableFunc(groups, func(a, b []report.Result) int { return cmp.Compare(badness(a[0]), badness(b[0])) })
 	return groups
@@ -251,7 +251,11 @@ func (s Layout) reasons(group []report.Result) string {
 			first := slices.IndexFunc(group, func(r report.Result) bool { return r.Node == nodes[0] })
 			text += s.shorten(group[0], s.trace(nodes, group[first].Reason.Whole()))
 		}
+		text = s.withSettingsInLines(text, s.under())
 		word := s.verdict(v)
+		if s.brevity > long { // the long form has it in its table
+			word += andRebooted(group[0])
+		}
 		if change := changeOf(group[0]); change != "" && s.tagged(group[0]) {
 			word += " (" + change + ")"
 		}

@@ -46,7 +46,7 @@ func TestARollbackOffersOneFreezeForAllHosts(t *testing.T) {
 		results = append(results, report.Result{Node: node, Verdict: verdict.Switched, Rollback: true, Commands: []report.Command{offer}})
 	}
 	got := Layout{}.sharedChanges(results)
-	if strings.Count(got, "deploy-ssh freeze") != 1 || !strings.Contains(got, "to block further deploys: deploy-ssh freeze db web --reason x\n") {
+	if strings.Count(got, "deploy-ssh freeze") != 1 || !strings.Contains(got, "until you lift the freeze:\n  deploy-ssh freeze db web --reason x\n") {
 		t.Errorf("got\n%s", got)
 	}
 }

@@ -4,14 +4,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
 func TestEveryFormOfAResultNamesAReboot(t *testing.T) {
-	results := []report.Result{{Node: "web1", Verdict: verdict.Switched, Rebooted: true}, {Node: "web2", Verdict: verdict.Switched}}
-	forms := map[string]string{"Markdown": (&Text{results: results}).resultsMarkdown(report.Summary{})}
+	for _, v := range []verdict.Verdict{verdict.Switched, verdict.Degraded} {
+		namesTheReboot(t, []report.Result{{Node: "web1", Verdict: v, Rebooted: true}, {Node: "web2", Verdict: v}})
+	}
+}
+
+func namesTheReboot(t *testing.T, results []report.Result) {
+	t.Helper()
+	forms := map[string]string{"Markdown": (&Text{results: results}).resultsMarkdown(report.Summary{}), "brief": Brief{Results: results}.String()}
 	for name, b := range map[string]brevity{"long": long, "short": short, "folded": folded, "clipped": clipped} {
 		forms[name] = Layout{Width: 80, brevity: b}.summary(results, succeeded, report.Summary{})
 	}
@@ -29,11 +36,12 @@ func TestEveryFormOfAResultNamesAReboot(t *testing.T) {
 }
 
 func TestFrozenHostsShareOneRefusal(t *testing.T) {
-	refused := func(node, reason string, commands ...report.Command) report.Result {
-		return report.Result{Node: node, Verdict: verdict.Refused, HostChanged: verdict.No, Meaning: "It was refused.", Reason: message.Of(reason), Commands: commands}
+	refused := func(node, reason, meaning string) report.Result {
+		return report.Result{Node: node, Verdict: verdict.Refused, HostChanged: verdict.No, Meaning: meaning, Reason: message.Of(reason)}
 	}
-	lift := report.Command{Purpose: "lift", Line: "deploy-ssh freeze --lift"}
-	results := []report.Result{refused("a", "frozen by ann", lift), refused("b", "frozen by ann", lift), refused("c", "no room")}
+	results := []report.Result{
+		refused("a", "frozen by ann", advice.FrozenMeaning), refused("b", "frozen by ann", advice.FrozenMeaning), refused("c", "no room", "It was refused."),
+	}
 	for _, b := range []brevity{long, short} {
 		text := Layout{Width: 80, brevity: b}.summary(results, succeeded, report.Summary{Failed: []string{"a", "b", "c"}})
 		isNamedOnce := strings.Count(text, "frozen by ann") == 1 && strings.Contains(text, "a, b  refused (host not changed)")

@@ -9,7 +9,6 @@ import (
 
 	"github.com/deploy-ssh/deploy-ssh/internal/building"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
-	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
@@ -139,44 +138,46 @@ func outputExplains(v verdict.Verdict, reason string) bool {
 	return false
 }
 
-// annotation is a failure for the page of a CI job.
-type annotation struct {
-	node, verdict string
-	reason        message.Text
-}
-
-// annotate keeps a failure for [Text.writeAnnotations].
+// annotate puts a failure on the page of a CI job, unless an earlier node has had the same.
 func (t *Text) annotate(node string, v verdict.Verdict, reason message.Text) {
 	if t.CI == nil || v.Good() || v.Row().Class == verdict.Neither {
 		return
 	}
+	word := VerdictWord(v, t.rollback)
+	key := word + "\n" + reason.Whole()
+	isNew := !slices.ContainsFunc(t.annotated, func(s Shared) bool { return s.Key == key })
+	t.annotated = Share(t.annotated, node, key, word)
 	if byNix(v) {
 		reason = message.Of(storeHash.ReplaceAllString(report.Causes(v, reason.Public())[0], ""))
 	}
-	t.annotations = append(t.annotations, annotation{node, VerdictWord(v, t.rollback), reason})
-}
-
-// writeAnnotations shows each failure once, with all nodes that have it. GitHub shows only ten for a step.
-func (t *Text) writeAnnotations() {
-	failure := func(a annotation) string { return a.verdict + "\n" + headline(public(a.reason).Public()) }
-	for _, same := range report.GroupBy(t.annotations, failure) {
-		nodes := lists.Map(same, func(a annotation) string { return a.node })
-		t.CI.Annotate(SomeNodes(nodes)+": "+same[0].verdict, same[0].reason)
+	if isNew {
+		t.CI.Annotate(node+": "+word, reason)
 	}
-	t.annotations = nil
 }
 
-// unlessSaid returns the reason for a node's line, or the name of an earlier node whose line has the same verdict and reason.
-func (t *Text) unlessSaid(node string, v verdict.Verdict, reason string) string {
+// annotateRepeats names the nodes that annotate has left out. GitHub shows only ten annotations for a step.
+func (t *Text) annotateRepeats() {
+	for _, same := range t.annotated {
+		if len(same.Nodes) > 1 {
+			t.CI.Annotate(SomeNodes(same.Nodes[1:])+": "+same.text, message.Of("same as "+same.Nodes[0]))
+		}
+	}
+}
+
+// firstWithFailure returns the first node whose line has shown this verdict and reason, which may be this node. A line that CI has
+// folded away doesn't count.
+func (t *Text) firstWithFailure(node string, v verdict.Verdict, reason string) string {
 	if reason == "" || v.Good() || t.Verbose {
-		return reason
+		return node
 	}
 	key := string(v) + "\n" + reason
-	if i := slices.IndexFunc(t.endings, func(s Shared) bool { return s.Key == key }); i >= 0 {
-		return "same as " + t.endings[i].Nodes[0]
+	if i := slices.IndexFunc(t.failures, func(s Shared) bool { return s.Key == key }); i >= 0 {
+		return t.failures[i].Nodes[0]
 	}
-	t.endings = Share(t.endings, node, key, reason)
-	return reason
+	if !t.CI.isFolding() {
+		t.failures = Share(t.failures, node, key, reason)
+	}
+	return node
 }
 
 // finished shows once how a node ended. The summary has the rest of the reason.
@@ -185,7 +186,7 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 	if s.ended {
 		return
 	}
-	held := s.held
+	held, whole := s.held, reason
 	if byNix(v) {
 		reason = storeHash.ReplaceAllString(report.Causes(v, reason)[0], "")
 	}
@@ -199,7 +200,10 @@ func (t *Text) finished(at time.Time, node string, v verdict.Verdict, reason str
 			t.quote(node, line)
 		}
 	}
-	reason = t.unlessSaid(node, v, headline(reason))
+	reason = headline(reason)
+	if first := t.firstWithFailure(node, v, whole); first != node {
+		reason = "same as " + first
+	}
 	switch word := VerdictWord(v, t.rollback); {
 	case v.Row().Class == verdict.Neither && t.brief(): // they would push the failure that stopped the run off the screen
 	case v.Good() && t.onlyBuilds():

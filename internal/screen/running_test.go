@@ -45,13 +45,23 @@ func TestWhileItRuns(t *testing.T) {
 		{name: "output that was asked for stays", live: true, records: []report.Record{printed(report.DryActivate), printed(report.Switch), printed(report.After)}, want: "a | dry-activate\na | after\n"},
 		{name: "verbose", live: true, verbose: true, records: []report.Record{turn("a", false), printed(report.Switch)}, want: a + "a | switch\n"},
 		{
-			name: "GitHub", ci: "GITHUB_ACTIONS", records: []report.Record{turn("a", false), end("a", verdict.Degraded, "1%0A\nlog"), summary},
+			name: "GitHub", ci: "GITHUB_ACTIONS", records: []report.Record{turn("a", false), end("a", verdict.Degraded, "1%0A\nlog")},
 			want: "::group::[1/2] a: deploying s to h\n::endgroup::\na: degraded: 1%0A\n::error title=a%3A degraded::1%250A\n",
 		},
 		{
 			name: "hosts share a reason", ci: "GITHUB_ACTIONS",
-			records: []report.Record{end("a", verdict.Refused, "frozen"), end("b", verdict.Refused, "full"), end("c", verdict.Refused, "frozen"), summary},
-			want:    "a: refused: frozen\nb: refused: full\nc: refused: same as a\n::error title=a%2C c%3A refused::frozen\n::error title=b%3A refused::full\n",
+			records: []report.Record{end("a", verdict.Refused, "frozen"), end("b", verdict.Refused, "frozen"), end("c", verdict.Refused, "frozen"), summary},
+			want:    "a: refused: frozen\n::error title=a%3A refused::frozen\nb: refused: same as a\nc: refused: same as a\n::error title=b%2C c%3A refused::same as a\n",
+		},
+		{
+			name: "only its first line is the same", records: []report.Record{end("a", verdict.Degraded, "x\ny"), end("b", verdict.Degraded, "x\nz")},
+			want: "a: degraded: x\nb: degraded: x\n",
+		},
+		{
+			name: "its line is folded away", ci: "GITHUB_ACTIONS",
+			records: []report.Record{turn("a", false), turn("b", false), end("a", verdict.Refused, "frozen"), end("b", verdict.Refused, "frozen")},
+			want: "::group::[1/2] a: deploying s to h\n::endgroup::\n::group::several nodes at once\n" + b +
+				"a: refused: frozen\n::error title=a%3A refused::frozen\n::endgroup::\nb: refused: frozen\n",
 		},
 		{name: "the wait for services is news once", records: []report.Record{settling(0), settling(time.Minute)}, want: "a: " + message.Settling + "\n"},
 		{

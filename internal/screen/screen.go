@@ -144,7 +144,7 @@ func (s Layout) table(results []report.Result) string {
 	rows := [][]string{{"NODE", "VERDICT", "GENERATION", "TIME"}}
 	for _, r := range results {
 		row := []string{r.Node, s.verdict(r.Verdict), generations(r), duration(r.Seconds)}
-		if r.Rebooted {
+		if andRebooted(r) != "" {
 			row = append(row, "rebooted")
 		}
 		rows = append(rows, row)
@@ -195,9 +195,9 @@ func (s Layout) foldedSuccesses(good []report.Result) string {
 	return b.String()
 }
 
-// andRebooted follows a verdict, which doesn't say whether the host has rebooted.
+// andRebooted follows a verdict that doesn't say by itself that the host has rebooted.
 func andRebooted(r report.Result) string {
-	if r.Rebooted {
+	if r.Rebooted && r.Verdict != verdict.Rebooted {
 		return " and rebooted"
 	}
 	return ""

@@ -70,9 +70,8 @@ type Text struct {
 	frozen    []report.Frozen
 	history   *report.FleetHistory
 	dryRun    *report.DryRun
-	// endings are the verdicts and reasons that have had their line, and annotations those that wait for the summary.
-	endings     []Shared
-	annotations []annotation
+	// failures are the verdicts and reasons that have had their line, and annotated those that CI has got.
+	failures, annotated []Shared
 	// saidBuildsGoOn keeps the advice after a failed build from being repeated.
 	saidBuildsGoOn bool
 	// failed is the first error of a write.
@@ -142,7 +141,7 @@ func (t *Text) Handle(r report.Record) error {
 	case r.Summary != nil && len(t.commands) > 0:
 		t.execEnding(*r.Summary)
 	case r.Summary != nil:
-		t.writeAnnotations()
+		t.annotateRepeats()
 		t.write(t.Out, t.summary(*r.Summary))
 	}
 	return t.failed

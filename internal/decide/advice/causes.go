@@ -228,7 +228,7 @@ var byCause = map[cause.Kind]row{
 		"Deploy a new commit that reverts or fixes what they rolled back. To deploy this one anyway, add --overwrite.",
 		[]command{overwrite}},
 	cause.Frozen: {"",
-		"Ask whoever froze the host before you run freeze --lift. Rollbacks and secrets work meanwhile.",
+		"Ask whoever froze the host before you lift that with deploy-ssh freeze --lift. Rollbacks and secrets work meanwhile.",
 		[]command{liftFreeze}},
 	cause.OthersMachine: {"",
 		"Check the node's address and port. If this node really takes over the machine from SUBJECT, add --replace SUBJECT.",
@@ -446,7 +446,7 @@ var afterEdit = map[cause.Kind]row{
 // meanings replace those of the verdicts, which would mislead after these causes.
 var meanings = map[cause.Kind]string{
 	cause.Unhonoured:          "deploy-ssh can't honour a setting of this node, so it did not contact the host.",
-	cause.Frozen:              "The host is frozen, so this deploy did not change it.",
+	cause.Frozen:              FrozenMeaning,
 	cause.BuildHostFails:      "The build host did not deliver the node's system; {unactivated}.",
 	cause.BuildRootRefused:    "The build did not start; {unactivated}.",
 	cause.Unprotected:         "The host was not changed, because its reboot would not be protected.",

@@ -152,7 +152,7 @@ func triggerWords(c files.Change) string {
 		option = "reloadTriggers"
 	}
 	_, service, _ := strings.Cut(c.Name, "-Triggers-")
-	return fmt.Sprintf("the %s of %s %s", option, cmp.Or(someUsers(c.UsedBy), service, "a unit"), c.State) + bracketed(inScope(c.Scope))
+	return fmt.Sprintf("the %s of %s were %s", option, cmp.Or(someUsers(c.UsedBy), service, "a unit"), c.State) + bracketed(inScope(c.Scope))
 }
 
 func (p *page) changedFile(indent string, c *files.Change) {

@@ -16,7 +16,7 @@ func TestFilesAreNamedAsTheirAuthorKnowsThem(t *testing.T) {
 	trigger := files.Change{Name: "X-Reload-Triggers-shop", State: files.Changed, Withheld: files.Trigger, UsedBy: shop}
 	settings := files.Change{Name: "shop.conf", State: files.Changed, Added: 1, UsedBy: shop}
 	other := files.Change{Name: "/etc/motd", State: files.Changed, Added: 1}
-	const triggerLine = "the reloadTriggers of shop.service changed"
+	const triggerLine = "the reloadTriggers of shop.service were changed"
 	for name, tt := range map[string]struct {
 		changes []files.Change
 		want    []string
@@ -48,6 +48,7 @@ func TestANewPortIsNoAlert(t *testing.T) {
 		"nftables gains a port":  {[]string{"-  tcp dport { 22 } accept", "+  tcp dport { 22, 80-90 } accept"}, files.Reload, false},
 		"iptables loses one":     {[]string{"-" + port("22"), "+" + port("80")}, files.Reload, true},
 		"nftables loses one":     {[]string{"-  tcp dport { 22, 80 } accept", "+  tcp dport { 80, 443 } accept"}, files.Reload, true},
+		"a rule moves":           {[]string{"-" + port("22"), " iptables -j DROP", "+" + port("22"), "+" + port("80")}, files.Reload, true},
 		"it moves to a link":     {[]string{"-tcp dport { 22 } accept", "+iifname wg0 tcp dport { 22 } accept"}, files.Reload, true},
 		"another rule comes too": {[]string{"+" + port("80"), "+iptables -I INPUT -j DROP"}, files.Reload, true},
 		"the diff is unknown":    {nil, files.Reload, true},

@@ -26,32 +26,33 @@ func onlyOpensPorts(n report.Planned, unit string) bool {
 	return len(own) > 0 && !hasNewPackages && !hasUnreadFile && !slices.ContainsFunc(own, func(c files.Change) bool { return !onlyGainsPorts(c) })
 }
 
-// onlyGainsPorts reports whether a file's whole diff is known, and changes only rules for allowed ports, of which it loses none.
+// onlyGainsPorts reports whether a file's whole diff is known, and only adds allowed ports. A rule of iptables that goes and comes back
+// has moved, perhaps behind one that drops.
 func onlyGainsPorts(c files.Change) bool {
 	if c.State != files.Changed || c.Unified == "" || c.Rest != "" {
 		return false
 	}
-	ports := map[byte][]string{}
+	var added, removed []string
 	for _, line := range hunkLines(c.Unified) {
-		if !strings.HasPrefix(line, "+") && !strings.HasPrefix(line, "-") {
-			continue
-		}
-		allowed, isAboutPorts := allowedPorts(strings.TrimSpace(line[1:]))
-		if !isAboutPorts {
+		isAdded, isRemoved := strings.HasPrefix(line, "+"), strings.HasPrefix(line, "-")
+		rule := strings.TrimSpace(strings.TrimLeft(line, "+-"))
+		switch {
+		case rule == "", !isAdded && !isRemoved:
+		case isAdded && iptablesPort.MatchString(rule):
+			added = append(added, rule)
+		case !nftPorts.MatchString(rule):
 			return false
+		case isAdded:
+			added = append(added, eachPort(rule)...)
+		default:
+			removed = append(removed, eachPort(rule)...)
 		}
-		ports[line[0]] = append(ports[line[0]], allowed...)
 	}
-	return len(lists.Without(ports['-'], ports['+'])) == 0
+	return len(added) > len(removed) && len(lists.Without(removed, added)) == 0
 }
 
-// allowedPorts returns a rule for each port of a line. It fails for a line that does anything else.
-func allowedPorts(line string) (rules []string, ok bool) {
-	if match := nftPorts.FindStringSubmatch(line); match != nil {
-		return lists.Map(strings.Split(match[2], ", "), func(port string) string { return match[1] + " " + port }), true
-	}
-	if line == "" {
-		return nil, true
-	}
-	return []string{line}, iptablesPort.MatchString(line)
+// eachPort splits a rule of nftables into one for each of its ports.
+func eachPort(rule string) []string {
+	match := nftPorts.FindStringSubmatch(rule)
+	return lists.Map(strings.Split(match[2], ", "), func(port string) string { return match[1] + " " + port })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -157,7 +158,11 @@ func (v *planView) sort() {
 		case n.Verdict == verdict.Skipped && v.Prompt && slices.ContainsFunc(v.all, wouldChange): // the deploy's summary has the advice
 			v.failed = append(v.failed, report.Result{Node: n.Node, Verdict: n.Verdict, Reason: n.Reason, Notes: n.Warnings})
 		case n.Now == nil && len(n.Steps) == 0:
-			v.failed = append(v.failed, report.Result{Node: n.Node, Verdict: n.Verdict, Meaning: n.Meaning, Reason: n.Reason, Notes: n.Warnings, Next: n.Next, Commands: n.Commands})
+			reason := n.Reason
+			if reason == nil {
+				reason = message.Of(n.Meaning)
+			}
+			v.failed = append(v.failed, report.Result{Node: n.Node, Verdict: n.Verdict, Reason: reason, Notes: n.Warnings, Next: n.Next, Commands: n.Commands})
 		default:
 			p.refused(n)
 		}
