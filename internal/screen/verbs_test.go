@@ -53,7 +53,7 @@ func TestNoFieldOfARecordBeginsALine(t *testing.T) {
 	}
 }
 
-// Each verb wraps the sentences of a refusal, and shows its line of configuration whole and once.
+// Each verb wraps the sentences of a refusal, and shows its setting once, with no line that the terminal would break.
 func TestRefusalInEveryVerb(t *testing.T) {
 	const (
 		v      = verdict.ElevationRefused
@@ -82,7 +82,8 @@ func TestRefusalInEveryVerb(t *testing.T) {
 			}
 		}
 		got := cmp.Or(out.String(), errs.String())
-		if rest := strings.Replace(got, rule, "", 1); rest == got || screen.Height(rest, 80) != strings.Count(rest, "\n") {
+		isShownOnce := strings.Count(strings.Join(strings.Fields(got), " "), rule) == 1
+		if !isShownOnce || screen.Height(got, 80) != strings.Count(got, "\n") {
 			t.Errorf("%s:\n%s", verb, got)
 		}
 	}
