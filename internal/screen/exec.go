@@ -80,6 +80,6 @@ func (t *Text) execEnding(s report.Summary) {
 	if t.Journal {
 		what = "read"
 	}
-	on := Layout{Width: t.ErrWidth, Colours: t.ErrColours}
+	on := Layout{Width: t.ErrWidth, Colours: t.ErrColours, isTerminal: t.ErrWidth > 0}
 	t.write(t.Err, on.Failures(failed)+Flow("deploy-ssh: ", ending(len(t.commands), good, what, s), "  ", on.Width))
 }
