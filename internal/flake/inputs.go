@@ -1,18 +1,20 @@
 package flake
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 
 	"github.com/tidwall/gjson"
 )
 
-// HasInput reports whether the flake is known to have an input of this name. Only a checkout on this machine can tell.
-func (s *Session) HasInput(name string) bool {
-	if s.Revision.Repository == "" {
+// HasInput reports whether the flake is known to have an input of this name. Only a folder on this machine can tell.
+func (s *Session) HasInput(ctx context.Context, name string) bool {
+	f, isLocal := s.folder(ctx)
+	if !isLocal {
 		return false
 	}
-	text, err := os.ReadFile(filepath.Join(s.Revision.Repository, "flake.lock"))
+	text, err := os.ReadFile(filepath.Join(f.top, f.prefix, f.parameters.Get("dir"), "flake.lock"))
 	if err != nil {
 		return false
 	}

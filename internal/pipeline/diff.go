@@ -240,7 +240,7 @@ func (p *Pipeline) unbuilt(n nodemap.Node) (verdict.Verdict, message.Text) {
 // comparePayload adds how the system and the profiles differ.
 func (p *Pipeline) comparePayload(ctx context.Context, planned *report.Planned, old, n nodemap.Node) error {
 	modules := danger.ModulesOf(n)
-	modules.MayLackLibrary = p.Flake == nil || !p.Flake.HasInput(libraryInput)
+	modules.MayLackLibrary = p.Flake == nil || !p.Flake.HasInput(ctx, libraryInput)
 	modules.Earlier = danger.ModulesOf(old).Lines()
 	if err := p.comparePaths(ctx, planned, planned.Now.Running, planned.Wanted, modules); err != nil {
 		return err

@@ -28,7 +28,7 @@ func (p *Pipeline) readSource(ctx context.Context) error {
 	if p.Flake != nil {
 		p.checkout.Dir, s.Repository = p.Flake.Revision.Repository, p.Flake.Revision.Repository
 		ref = p.Flake.GitRef
-		s.HasLibrary = p.Flake.HasInput(libraryInput)
+		s.HasLibrary = p.Flake.HasInput(ctx, libraryInput)
 		revision := p.checkout.Complete(ctx, p.Flake.Revision.Revision)
 		for _, n := range p.Nodes {
 			if n.Toplevel.IsZero() {

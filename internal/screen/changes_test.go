@@ -110,6 +110,10 @@ func TestFailureSaysEachThingOnce(t *testing.T) {
 		}
 	}
 
+	if log := summaryOf(Text{}, []report.Result{r}); strings.Count(log, "app.service") != 1 || !strings.Contains(log, hostLog) {
+		t.Errorf("in a log:\n%s", log)
+	}
+
 	// Nothing else names the second unit, or leads to a log.
 	r.Reason, r.Log, r.Commands = message.Of("app.service failed: no database\nfailed units: app.service, c.service\nlog on the host: "+hostLog), "", nil
 	r.Messages[0] = verdict.FailedUnits([]string{"app.service", "c.service"})

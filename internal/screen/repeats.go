@@ -9,8 +9,8 @@ import (
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
-// withoutRepeats removes from a failure what another of its lines already says. Only the short summary does that: records
-// and logs keep everything.
+// withoutRepeats removes from a failure what another of its lines already says. A log gets only [withoutUnitList], because the files on
+// this machine may be gone when somebody reads it.
 func withoutRepeats(r report.Result) report.Result {
 	for _, log := range r.Messages.Of(message.HostLog) {
 		readsIt := func(c report.Command) bool { return strings.HasSuffix(c.Line, " "+log.File) }
@@ -21,6 +21,14 @@ func withoutRepeats(r report.Result) report.Result {
 			r.Commands = slices.DeleteFunc(slices.Clone(r.Commands), readsIt)
 		}
 	}
+	if r.Next == verdict.FixAndRetry && len(r.Commands) > 0 {
+		r.Next = ""
+	}
+	return withoutUnitList(r)
+}
+
+// withoutUnitList removes the list of failed units, if each of them has a line of its own.
+func withoutUnitList(r report.Result) report.Result {
 	isUnexplained := func(unit string) bool {
 		return !slices.ContainsFunc(r.Messages.Of(message.UnitLog), func(m message.Message) bool { return slices.Contains(m.Units, unit) })
 	}
@@ -28,9 +36,6 @@ func withoutRepeats(r report.Result) report.Result {
 		if !slices.ContainsFunc(list.Units, isUnexplained) {
 			r.Reason = without(r.Reason, list)
 		}
-	}
-	if r.Next == verdict.FixAndRetry && len(r.Commands) > 0 {
-		r.Next = ""
 	}
 	return r
 }

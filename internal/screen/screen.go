@@ -79,7 +79,7 @@ func (s Layout) summary(results []report.Result, done string, sum report.Summary
 		if r.Verdict.Good() {
 			good = append(good, r)
 		} else if s.brevity == long {
-			bad = append(bad, r)
+			bad = append(bad, withoutUnitList(r))
 		} else {
 			bad = append(bad, withoutRepeats(s.withEndOfOutput(r)))
 		}

@@ -58,15 +58,15 @@ func TestDeadServicesAreNamed(t *testing.T) {
 
 	t.Log("a job fails until its cause is gone, and a restart takes two services down")
 	web(0, "systemctl start game; systemctl start --no-block dump")
-	run(4, "deploy-ssh apply .#cert --settle-time 0", "failed units: order.service")
-	run(4, "deploy-ssh apply .#cert --settle-time 0 --retry-failed", "failed units: order.service")
+	run(4, "deploy-ssh apply .#cert --settle-time 0", "order.service failed")
+	run(4, "deploy-ssh apply .#cert --settle-time 0 --retry-failed", "order.service failed")
 	web(0, "touch /root/dns")
 	run(0, "deploy-ssh apply .#cert --settle-time 0 --retry-failed", "started: order.service", "still down: dump.service, game.service\n")
 	web(0, "test ! -e /root/dns")
 
 	t.Log("a service that recovers shows its error during the wait")
 	web(0, `echo 'mkdir /root/tried || exit 0; echo unknown directive; sleep 1; exit 1' >/root/check`)
-	run(4, "deploy-ssh apply .#vpn --settle-time 1s 2>&1", "web1: site.service failed: unknown directive", "failed units: vpn.service")
+	run(4, "deploy-ssh apply .#vpn --settle-time 1s 2>&1", "web1: site.service failed: unknown directive", "vpn.service failed")
 
 	t.Log("the VPN gets its key, and cuts us off in both systems")
 	web(0, "touch /root/key")

@@ -75,7 +75,7 @@ func TestFaultsThatFailNoUnit(t *testing.T) {
 	}
 	web(0, makeContainer)
 	const logs = "journalctl -M box -n 50 -u shop.service"
-	run(4, "deploy-ssh apply --settle-time 5s .#container", "failed units: box/shop.service", "out of stock", logs)
+	run(4, "deploy-ssh apply --settle-time 5s .#container", "box/shop.service failed", "out of stock", logs)
 	run(7, "deploy-ssh status .#container >/root/status || code=$?; cat /root/status; exit $code", "broken", "box/shop.service")
 	run(0, `eval "$(grep -m 1 -o 'deploy-ssh exec .*' /root/status)"`, "out of stock")
 	web(0, "touch /srv/box/etc/stock")

@@ -103,7 +103,7 @@ func TestSlowCrashLoop(t *testing.T) {
 	tooltest.Slow(t)
 	w := startServices(t)
 	w.scripts(t, "app", "sleep 14; exit 1", "hook", "sleep 19")
-	w.apply(t, ".#app --settle-time 1s", 4, "failed units: app.service")
+	w.apply(t, ".#app --settle-time 1s", 4, "app.service failed")
 	// The next switch sets the count of restarts to zero.
 	w.sh(t, w.w1, "await '! systemctl is-active app'; await 'systemctl is-active app'")
 	w.apply(t, ".#app --settle-time 1s", 4, "app.service")
@@ -161,9 +161,9 @@ func TestUsersAndTheirShells(t *testing.T) {
 	t.Run("one that home-manager restarts", func(t *testing.T) {
 		w.scripts(t, "hook", ":")
 		w.sh(t, w.w1, `echo 'sleep 2; exit 1' >/home/alice/blog`)
-		w.apply(t, ".#home --settle-time 4s", 4, "failed units: ~alice/blog.service")
+		w.apply(t, ".#home --settle-time 4s", 4, "~alice/blog.service failed")
 		has(t, w.call(t, "status .#home", 7, "").Stdout, "~alice/blog.service failed", "USER_UNIT=blog.service")
-		w.apply(t, ".#home --settle-time 4s", 4, "failed units: ~alice/blog.service")
+		w.apply(t, ".#home --settle-time 4s", 4, "~alice/blog.service failed")
 		w.sh(t, w.w1, `echo 'exec sleep infinity' >/home/alice/blog`)
 		w.apply(t, ".#home --settle-time 1s", 0, "switched")
 		w.sh(t, w.w1, "systemctl --user -M alice@ is-active blog; systemd-run -q --wait loginctl disable-linger alice")

@@ -6,8 +6,11 @@ import (
 	"testing"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
+	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
+	"github.com/deploy-ssh/deploy-ssh/internal/util/message"
 	"github.com/deploy-ssh/deploy-ssh/internal/verdict"
 )
 
@@ -63,5 +66,18 @@ func TestANewPortIsNoAlert(t *testing.T) {
 		if (len(got) > 0) != tt.isAlert {
 			t.Errorf("%s: got %q", name, got)
 		}
+	}
+}
+
+func TestFrozenHostsShareTheirLines(t *testing.T) {
+	frozen := func(node string) report.Planned {
+		return report.Planned{
+			Node: node, Verdict: verdict.Refused, Now: &report.PlannedHost{}, Meaning: advice.FrozenMeaning, Reason: message.Of("frozen by ann"),
+			Commands: []report.Command{{Purpose: "lift", Line: "deploy-ssh freeze " + node + " --lift"}},
+		}
+	}
+	text := Form{}.Show([]report.Planned{frozen("a"), frozen("b")}, report.Summary{}, screen.Layout{}, false)
+	if strings.Count(text, "frozen by ann") != 1 || !strings.Contains(text, "deploy-ssh freeze a b --lift") {
+		t.Error(text)
 	}
 }

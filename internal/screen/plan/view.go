@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/deploy-ssh/deploy-ssh/internal/compare/files"
+	"github.com/deploy-ssh/deploy-ssh/internal/decide/advice"
 	"github.com/deploy-ssh/deploy-ssh/internal/report"
 	"github.com/deploy-ssh/deploy-ssh/internal/screen"
 	"github.com/deploy-ssh/deploy-ssh/internal/util/lists"
@@ -157,7 +158,7 @@ func (v *planView) sort() {
 			p.remarks(n)
 		case n.Verdict == verdict.Skipped && v.Prompt && slices.ContainsFunc(v.all, wouldChange): // the deploy's summary has the advice
 			v.failed = append(v.failed, report.Result{Node: n.Node, Verdict: n.Verdict, Reason: n.Reason, Notes: n.Warnings})
-		case n.Now == nil && len(n.Steps) == 0:
+		case n.Now == nil && len(n.Steps) == 0, n.Meaning == advice.FrozenMeaning: // such hosts share their lines
 			reason := n.Reason
 			if reason == nil {
 				reason = message.Of(n.Meaning)
