@@ -87,7 +87,7 @@ func (w *planner) sh(t *testing.T, h *rig.Host, script string) string {
 	t.Helper()
 	out, err := h.Sh(t.Context(), script)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v\n%s", err, out)
 	}
 	return strings.TrimSpace(out)
 }
