@@ -9,8 +9,8 @@ scope=deploy-ssh-postgres-upgrade.scope
 
 as_postgres() { setpriv --reuid postgres --regid postgres --init-groups -- "$@"; }
 
-# stop_helpers: takes the place of the function in ending.sh.
-stop_helpers() { if systemctl is-active --quiet "$scope"; then systemctl stop "$scope"; fi; }
+# stop_helpers: takes the place of the function in ending.sh. systemd may remove an empty scope at any moment, and then can't stop it.
+stop_helpers() { systemctl stop "$scope" 2>/dev/null || ! systemctl is-active --quiet "$scope"; }
 
 # server_of SYSTEM: prints the program that its service runs.
 server_of() { unit_text "$1" postgresql.service | sed -n 's/^ExecStart=\([^ ][^ ]*\).*/\1/p' | tail -n 1; }
