@@ -146,7 +146,7 @@ exit-status 0
 		// The user of a service writes to the system's journal.
 		got := w.sh(t, w.web1, probe.Scripts.Program("units.sh", nil).String()+`systemctl reload ssh
 printf 'MESSAGE=Reloaded\nMESSAGE_ID=7b05ebc668384222baa8881179cfda54\nUNIT=forged.service\n' | runuser -u daemon -- logger --journald
-await 'journalctl -q UNIT=forged.service | grep -q .'; stirred`)
+await 'journalctl -q UNIT=forged.service | grep -q .'; find_stirred; echo "$stirred"`)
 		if has(t, got, "ssh.service"); strings.Contains(got, "forged") {
 			t.Errorf("her line counts:\n%s", got)
 		}
