@@ -53,15 +53,15 @@ func TestHostRemembersAFailure(t *testing.T) {
 	deploy(".#touchy", 0)
 
 	// systemd still cleans up after the crash.
-	deploy(".#lingers", 4, "app.service failed")
-	deploy(".#lingers", 4, "app.service failed")
+	deploy(".#lingers", 4, "failed units: app.service")
+	deploy(".#lingers", 4, "failed units: app.service")
 	want(t, "its state", w.sh(t, w1, "systemctl -P ActiveState show app; touch /run/go; await 'systemctl is-failed app' >/dev/null"), "deactivating")
 	deploy(".#touchy", 0)
 
 	// The way back breaks a unit.
 	w.sh(t, w1, "touch /root/bad")
 	deploy(".#returns", 1, returned, doubted)
-	deploy(".#touchy", 4, "app.service failed")
+	deploy(".#touchy", 4, "failed units: app.service")
 	w.sh(t, w1, "rm /root/bad")
 	deploy(".#touchy", 0, `"verdict":"switched"`)
 	if !tooltest.IsWeekly(t) {
@@ -75,7 +75,7 @@ func TestHostRemembersAFailure(t *testing.T) {
 	if err := w1.Reboot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	deploy(".#bad", 4, "app.service failed")
+	deploy(".#bad", 4, "failed units: app.service")
 
 	// Another system fails while the steps of the running one are open.
 	deploy(".#stays --reboot", 4, "health")
