@@ -15,7 +15,7 @@ import (
 // This file lets replicas take turns, so that no limit of rollout.maxUnavailable is exceeded. README.md has the reasons.
 
 const (
-	// readingAge is how old the readings may be on which a turn begins. The first change needs new ones.
+	// readingAge is how old the readings may be on which a turn begins, under a limit of one. The first change needs new ones.
 	readingAge = 5 * time.Second
 	// busyInterval is the time between two readings of a replica that another deploy is changing.
 	busyInterval = 2 * time.Second
@@ -39,8 +39,11 @@ type turn struct {
 // endWait gives the next wait for another deploy its whole time.
 func (t *turn) endWait() { t.waitsSince, t.waitsFor = time.Time{}, "" }
 
-func recentReadings() freshness {
-	return freshness{since: time.Now().Add(-readingAge), sparesSilent: true}
+// recentReadings are good enough for a node to begin its turn and to take its lock. The wider its limits, the more would have to happen
+// before an old reading misleads it. And reading a large fleet takes longer than [readingAge], so each node would read it all again.
+func (l *ledger) recentReadings(node string) freshness {
+	age := time.Duration(l.budget.Tightest(node, l.known())) * readingAge
+	return freshness{since: time.Now().Add(-age), sparesSilent: true}
 }
 
 // nextWithRoom waits for the first of the nodes that may begin. If none ever can, it returns the first with [turn.noRoom] set, or
@@ -48,9 +51,9 @@ func recentReadings() freshness {
 func (r *Run) nextWithRoom(ctx context.Context, waiting []*task) *task {
 	for {
 		isIdle, began := r.isIdle(), time.Now()
-		next, held := r.firstWithRoom(ctx, waiting, recentReadings())
+		next, held := r.firstWithRoom(ctx, waiting, r.ledger.recentReadings)
 		if next == nil && isIdle { // nobody gives up on old readings
-			next, held = r.firstWithRoom(ctx, waiting, freshness{since: began})
+			next, held = r.firstWithRoom(ctx, waiting, func(string) freshness { return freshness{since: began} })
 		}
 		if next != nil {
 			next.endWait()
@@ -89,7 +92,7 @@ func (r *Run) giveUp(waiting []*task, held map[*task]rollout.Standing) {
 }
 
 // firstWithRoom returns the first node that is ready and has room or needs none. Without one, it says what is in the way of each.
-func (r *Run) firstWithRoom(ctx context.Context, waiting []*task, wanted freshness) (*task, map[*task]rollout.Standing) {
+func (r *Run) firstWithRoom(ctx context.Context, waiting []*task, wanted func(node string) freshness) (*task, map[*task]rollout.Standing) {
 	if r.ledger.inRollback {
 		waiting = r.ledger.brokenFirst(ctx, waiting)
 	}
@@ -110,7 +113,7 @@ func (r *Run) firstWithRoom(ctx context.Context, waiting []*task, wanted freshne
 		if !r.needsRoom(t) {
 			return rollout.Standing{}
 		}
-		standing := r.ledger.ask(ctx, name, starting, wanted, func(all []rollout.Replica) rollout.Standing {
+		standing := r.ledger.ask(ctx, name, starting, wanted(name), func(all []rollout.Replica) rollout.Standing {
 			return r.ledger.budget.Standing(name, all, mayYield)
 		})
 		if ctx.Err() != nil {
@@ -173,7 +176,8 @@ func (r *Run) postpone(held []*task) {
 // permit is the [deploy.Permit] of a node. It decides on readings that are newer than the node's lock, so of two deploys that begin
 // on two replicas at once, at least one sees the other.
 func (r *Run) permit(ctx context.Context, t *task, isLocked bool) (refusal string) {
-	name, wanted := t.job.Node.Name, recentReadings()
+	name := t.job.Node.Name
+	wanted := r.ledger.recentReadings(name)
 	if isLocked {
 		wanted.since = time.Now()
 	}

@@ -126,6 +126,16 @@ func (b Budget) Peers(name string, replicas []Replica) []string {
 	return slices.Compact(peers)
 }
 
+// Tightest returns how many replicas the smallest limit of the named node lets be unavailable at once; 0 if no limit can hold it back.
+func (b Budget) Tightest(name string, replicas []Replica) int {
+	node, _ := find(replicas, name)
+	limits := lists.Map(b.binding(node, replicas), func(tag string) int { return b[tag].Of(countTag(replicas, tag)) })
+	if len(limits) == 0 {
+		return 0
+	}
+	return slices.Min(limits)
+}
+
 // binding returns those of a node's tags whose limits don't let all replicas be unavailable at once.
 func (b Budget) binding(node Replica, replicas []Replica) []string {
 	return lists.Filter(b.Limited(node.Tags), func(tag string) bool {

@@ -109,6 +109,15 @@ func TestPeers(t *testing.T) {
 	}
 }
 
+func TestTightest(t *testing.T) {
+	replicas := replicasOf("a@web b@web c@web d@web@db e@db f@cache g")
+	for node, want := range map[string]int{"a": 3, "d": 1, "e": 1, "f": 0, "g": 0, "unknown": 0} {
+		if got := budgetOf(t, "web=75%,db=1,cache=9").Tightest(node, replicas); got != want {
+			t.Errorf("%s: got %d, want %d", node, got, want)
+		}
+	}
+}
+
 func TestRefuseBatch(t *testing.T) {
 	for _, tt := range []struct{ batch, replicas, want string }{
 		{"a c x", "a@db b@db c@web d@web", ""},
