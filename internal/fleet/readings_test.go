@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -46,7 +45,7 @@ func TestReplicasShareTheirReadings(t *testing.T) {
 	}
 }
 
-// A wide limit lets a node take its lock on old readings, but it changes its host only on new ones.
+// The node "early" is being changed while "web" gets its copy, so "web" takes its lock on old readings. If "early" is up to date, it has no leeway.
 func TestReplicasThatChangeDuringACopy(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
 	peers := strings.Fields(names(20))
@@ -54,20 +53,28 @@ func TestReplicasThatChangeDuringACopy(t *testing.T) {
 	lockFor := func(d time.Duration) func(*hosttest.Node) {
 		return func(m *hosttest.Node) { m.LockFor("ann", d) }
 	}
+	const both = "early switched, web switched"
 	for name, tt := range map[string]struct {
-		limit, affected int
-		duringCopy      func(*hosttest.Node)
-		want, says      string
+		hasLeeway  bool
+		affected   int
+		duringCopy func(*hosttest.Node)
+		want, says string
 	}{
-		"some fail, and room is left": {5, 4, fail, "web switched", ""},
-		"too many fail":               {5, 5, fail, "web not-started", "old.service failed"},
-		"too many are locked":         {5, 5, lockFor(time.Hour), "web not-started", "is changing it"},
-		"a tight limit waits":         {1, 1, lockFor(20 * time.Second), "web switched", ""},
+		"some fail, and room is left":       {true, 3, fail, both, ""},
+		"too many fail":                     {true, 5, fail, "early switched, web not-started", "old.service failed"},
+		"too many are locked":               {true, 5, lockFor(time.Hour), "early switched, web not-started", "is changing it"},
+		"a short deploy beside ours":        {true, 5, lockFor(20 * time.Second), both, ""},
+		"a short deploy before ours begins": {false, 5, lockFor(20 * time.Second), "early unchanged, web switched", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newReplicaSite(t, toplevel, fmt.Sprint("web=", tt.limit), "web@web -"+strings.Join(peers, "@web -")+"@web")
+				s := newReplicaSite(t, toplevel, "web=5", "early@web web@web -"+strings.Join(peers, "@web -")+"@web")
+				s.Rollout.Parallel = rollout.All
+				s.host("early").SwitchTime = 30 * time.Second
 				s.host("web").CopyTime = 2 * readingAge
+				if !tt.hasLeeway {
+					upToDate("early")(s)
+				}
 				for _, name := range peers[:tt.affected] {
 					peer := s.host(name)
 					peer.Now = time.Now()

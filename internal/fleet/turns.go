@@ -15,7 +15,7 @@ import (
 // This file lets replicas take turns, so that no limit of rollout.maxUnavailable is exceeded. README.md has the reasons.
 
 const (
-	// readingAge is how old the readings may be on which a turn begins, under a limit of one. The first change needs new ones.
+	// readingAge is how old the readings may be on which a turn begins, times [rollout.Budget.Leeway]. The first change needs new ones.
 	readingAge = 5 * time.Second
 	// busyInterval is the time between two readings of a replica that another deploy is changing.
 	busyInterval = 2 * time.Second
@@ -39,10 +39,12 @@ type turn struct {
 // endWait gives the next wait for another deploy its whole time.
 func (t *turn) endWait() { t.waitsSince, t.waitsFor = time.Time{}, "" }
 
-// recentReadings are good enough for a node to begin its turn and to take its lock. The wider its limits, the more would have to happen
-// before an old reading misleads it. And reading a large fleet takes longer than [readingAge], so each node would read it all again.
-func (l *ledger) recentReadings(node string) freshness {
-	age := time.Duration(l.budget.Tightest(node, l.known())) * readingAge
+// recentReadings are good enough for a node to begin its turn and to take its lock. Reading a large fleet takes longer than [readingAge],
+// so without the leeway each node would read it all again. Replicas that have got as far as from count as changing.
+func (l *ledger) recentReadings(node string, from progress) freshness {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	age := time.Duration(l.budget.Leeway(node, l.snapshot(from))) * readingAge
 	return freshness{since: time.Now().Add(-age), sparesSilent: true}
 }
 
@@ -51,7 +53,7 @@ func (l *ledger) recentReadings(node string) freshness {
 func (r *Run) nextWithRoom(ctx context.Context, waiting []*task) *task {
 	for {
 		isIdle, began := r.isIdle(), time.Now()
-		next, held := r.firstWithRoom(ctx, waiting, r.ledger.recentReadings)
+		next, held := r.firstWithRoom(ctx, waiting, func(node string) freshness { return r.ledger.recentReadings(node, starting) })
 		if next == nil && isIdle { // nobody gives up on old readings
 			next, held = r.firstWithRoom(ctx, waiting, func(string) freshness { return freshness{since: began} })
 		}
@@ -177,7 +179,7 @@ func (r *Run) postpone(held []*task) {
 // on two replicas at once, at least one sees the other.
 func (r *Run) permit(ctx context.Context, t *task, isLocked bool) (refusal string) {
 	name := t.job.Node.Name
-	wanted := r.ledger.recentReadings(name)
+	wanted := r.ledger.recentReadings(name, changing)
 	if isLocked {
 		wanted.since = time.Now()
 	}

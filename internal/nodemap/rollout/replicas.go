@@ -126,12 +126,24 @@ func (b Budget) Peers(name string, replicas []Replica) []string {
 	return slices.Compact(peers)
 }
 
-// Tightest returns how many replicas the smallest limit of the named node lets be unavailable at once; 0 if no limit can hold it back.
-func (b Budget) Tightest(name string, replicas []Replica) int {
+// Leeway says how many times older than usual the readings may be on which the named node begins its turn and takes its lock. It is the
+// node's smallest limit, because more must happen before an old reading misleads under a wide one.
+//
+// It is 1 unless this run is changing a peer, for whose end a node that was misled can wait. It is also 1 while another deploy is at work.
+func (b Budget) Leeway(name string, replicas []Replica) int {
 	node, _ := find(replicas, name)
-	limits := lists.Map(b.binding(node, replicas), func(tag string) int { return b[tag].Of(countTag(replicas, tag)) })
+	var limits []int
+	for _, tag := range b.binding(node, replicas) {
+		peers := withTag(replicas, tag)
+		isUnderWay := slices.ContainsFunc(peers, func(r Replica) bool { return r.Changing })
+		hasOtherDeploy := slices.ContainsFunc(peers, func(r Replica) bool { return r.State == Busy })
+		if !isUnderWay || hasOtherDeploy {
+			return 1
+		}
+		limits = append(limits, b[tag].Of(len(peers)))
+	}
 	if len(limits) == 0 {
-		return 0
+		return 1
 	}
 	return slices.Min(limits)
 }

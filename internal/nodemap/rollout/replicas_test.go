@@ -109,11 +109,21 @@ func TestPeers(t *testing.T) {
 	}
 }
 
-func TestTightest(t *testing.T) {
-	replicas := replicasOf("a@web b@web c@web d@web@db e@db f@cache g")
-	for node, want := range map[string]int{"a": 3, "d": 1, "e": 1, "f": 0, "g": 0, "unknown": 0} {
-		if got := budgetOf(t, "web=75%,db=1,cache=9").Tightest(node, replicas); got != want {
-			t.Errorf("%s: got %d, want %d", node, got, want)
+func TestLeeway(t *testing.T) {
+	for _, tt := range []struct {
+		name, replicas string
+		want           int
+	}{
+		{"a peer is changing", "a@web b@web:changing c@web d@web:down", 3},
+		{"nothing is under way", "a@web b@web c@web d@web", 1},
+		{"only another tag is under way", "a@web b@web c@web d@web e@db:changing f@db", 1},
+		{"another deploy is at work", "a@web b@web:changing c@web d@web:busy", 1},
+		{"the smallest limit counts", "a@web@db b@web@db:changing c@web@db d@web", 2},
+		{"a limit that holds nobody back", "a@db b@db:changing", 1},
+		{"no limit", "a b@web:changing", 1},
+	} {
+		if got := budgetOf(t, "web=75%,db=2").Leeway("a", replicasOf(tt.replicas)); got != tt.want {
+			t.Errorf("%s: got %d, want %d", tt.name, got, tt.want)
 		}
 	}
 }
