@@ -45,7 +45,8 @@ func TestReplicasShareTheirReadings(t *testing.T) {
 	}
 }
 
-// The node "early" is being changed while "web" gets its copy, so "web" takes its lock on old readings. If "early" is up to date, it has no leeway.
+// The node "early" is being changed while "web" gets its copy, so "web" takes its lock on old readings. Without leeway,
+// "early" is up to date, and "web" must read the others before it takes its lock.
 func TestReplicasThatChangeDuringACopy(t *testing.T) {
 	toplevel := hosttest.WriteSystem(t, "new")
 	peers := strings.Fields(names(20))
