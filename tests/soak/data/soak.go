@@ -101,6 +101,10 @@ func (s *Soak) prepare(ctx context.Context, r *rig.Rig) error {
 	if err := r.Deployer.CopyTree(ctx, os.DirFS(s.Library), rigworld.Flake+"/nix"); err != nil {
 		return err
 	}
+	// If all histories open the deployer's new store at once, Nix may fail with "database is busy".
+	if _, err := r.Deployer.Sh(ctx, "nix-store --init"); err != nil {
+		return err
+	}
 	shop, err := buildShop(ctx)
 	if err != nil {
 		return err
