@@ -73,8 +73,11 @@ func (w *identities) configureNix(t *testing.T, settings string) {
 	meanwhile(t, w, w.web1, "cp /etc/nix/nix.conf /root/nix.conf; echo '"+settings+"' >>/etc/nix/nix.conf", "cp /root/nix.conf /etc/nix/nix.conf")
 }
 
-// pushOverDrops pushes over a link that is cut four times, and returns how many bytes have crossed it.
-func (w *identities) pushOverDrops(t *testing.T) (outcome, int64) {
+// drops is how often pushOverDrops cuts the link.
+const drops = 4
+
+// pushOverDrops pushes over a link that is cut whenever bytesPerTry more have crossed it, and returns how many have in all.
+func (w *identities) pushOverDrops(t *testing.T, bytesPerTry int64) (outcome, int64) {
 	relay, err := w.rig.Relay(t.Context(), w.web1, 22, rig.LinkSpec{BytesPerSecond: 2_000_000})
 	if err != nil {
 		t.Fatal(err)
@@ -83,8 +86,8 @@ func (w *identities) pushOverDrops(t *testing.T) (outcome, int64) {
 	ctx, ended := context.WithCancel(t.Context())
 	var cutting sync.WaitGroup
 	cutting.Go(func() {
-		for range 4 {
-			untilSent(ctx, relay, 2_800_000)
+		for range drops {
+			untilSent(ctx, relay, bytesPerTry)
 			relay.Cut(false)
 		}
 	})
@@ -94,12 +97,21 @@ func (w *identities) pushOverDrops(t *testing.T) (outcome, int64) {
 	return o, relay.Sent()
 }
 
+// A cut may lose the path that was under way, and what a busy host hadn't read yet, which is at most sshd's window.
+// Each try gets twice as far as that, so a copy that began again each time would be well over the limit.
 func linkKeepsDropping(t *testing.T, w *identities) {
-	w.blobs(t, bulk.Blobs{Name: "dropped", Paths: 24, Unique: 500_000, Times: 1})
-	o, sent := w.pushOverDrops(t)
+	const (
+		pathSize  = 500_000
+		sshWindow = 2 << 20
+		overhead  = 500_000 // the login, our scripts, SSH's framing and the host's pipes
+		lostByCut = pathSize + sshWindow + overhead
+	)
+	w.blobs(t, bulk.Blobs{Name: "dropped", Paths: 56, Unique: pathSize, Times: 1})
+	o, sent := w.pushOverDrops(t, 2*lostByCut)
 	o.want(t, "web1", verdict.Staged)
-	if c := o.streamed(t); c.Tries < 5 || c.NarBytes != c.MissingBytes || sent > 20e6 {
-		t.Errorf("counted %+v and %d bytes on the link, want five tries that repeat little", c, sent)
+	c := o.streamed(t)
+	if limit := c.MissingBytes + drops*lostByCut; c.Tries <= drops || c.NarBytes != c.MissingBytes || sent > limit {
+		t.Errorf("counted %+v and %d bytes on the link, want a try after each cut and at most %d bytes", c, sent, limit)
 	}
 }
 
@@ -226,7 +238,7 @@ func repairOverDrops(t *testing.T, w *identities) {
 	toplevel := w.blobs(t, bulk.Blobs{Name: "emptied", Paths: 24, Unique: 500_000, Times: 1})
 	w.deploy(t, "pushed", "", "--goal push").want(t, "web1", verdict.Staged)
 	w.cutPower(t, "find $(nix-store -qR "+toplevel+" | grep blob-emptied) -type f -exec truncate -s 0 {} +")
-	o, _ := w.pushOverDrops(t)
+	o, _ := w.pushOverDrops(t, 2_800_000)
 	w.repaired(t, o)
 }
 
